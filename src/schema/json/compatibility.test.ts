@@ -328,6 +328,78 @@ test('a new alternative of oneOf may not require a property that the enclosing o
   ]);
 });
 
+test('a property counts as declared in every subschema that may apply to the same value', () => {
+  const union = (...names: string[]): object => ({
+    oneOf: names.map((name) => open({}, { required: [name] })),
+  });
+  const declares = open({ c: STRING });
+  const surroundings: ((union: object) => object)[] = [
+    (inner) => ({ allOf: [declares, inner] }),
+    (inner) => ({ allOf: [{ anyOf: [declares] }, ref('u')], definitions: { u: inner } }),
+    (inner) => ({ allOf: [open({ x: declares }), open({ x: inner })] }),
+    (inner) => ({ allOf: [{ items: declares }, { items: inner }] }),
+    (inner) => ({ allOf: [{ patternProperties: { '^c': STRING } }, inner] }),
+    (inner) => ({ allOf: [{ additionalProperties: STRING }, inner] }),
+  ];
+  for (const around of surroundings)
+    check([[around(union('a', 'b')), around(union('a', 'b', 'c')), 'COMBINED_TYPE_SUBSCHEMAS_CHANGED #/']]);
+  const event = (id: string, type: object): object => open({ [id]: type }, { required: [id] });
+  check([
+    [open({ x: declares, y: union('a', 'b') }), open({ x: declares, y: union('a', 'b', 'c') })],
+    [
+      { oneOf: [event('a', INTEGER), event('b', STRING)] },
+      { oneOf: [event('a', NUMBER), event('b', STRING)] },
+    ],
+  ]);
+});
+
+test('an alternative without a type also matches values that are not objects', () => {
+  const [a, b, c] = ['a', 'b', 'c'].map((name) => ({ required: [name] }));
+  check([
+    [{ oneOf: [a] }, { oneOf: [a, b] }, 'SUM_TYPE_OVERLAPS #/'],
+    [a, { oneOf: [a, b] }, 'TYPE_CHANGED #/'],
+    [{ oneOf: [a] }, { oneOf: [a, { ...b, type: 'object' }] }],
+    // These values already matched both alternatives.
+    [{ oneOf: [a, b] }, { oneOf: [a, b, c] }],
+  ]);
+});
+
+test('the lenient rules do not apply to conditions', () => {
+  const optional = open({ a: { default: 1 } });
+  const required = { ...optional, required: ['a'] };
+  const bytes = (type: object): object => ({ ...type, 'connect.type': 'bytes' });
+  check([
+    [{ not: required }, { not: optional }, 'NOT_TYPE_EXTENDED #/not'],
+    [{ if: optional, else: false }, { if: required, else: false }, 'IF_CHANGED #/if'],
+    [{ not: bytes(STRING) }, { not: bytes(NUMBER) }, 'NOT_TYPE_EXTENDED #/not'],
+  ]);
+});
+
+test('a change of the draft, of a dynamic scope or of what is evaluated counts', () => {
+  const date = { ...STRING, format: 'date' };
+  const evaluating = (a: object): object => ({ ...MODERN, if: open({ a }), unevaluatedProperties: false });
+  const item = (type: object): object => ({ item: { $dynamicAnchor: 'item', ...type } });
+  const listOf = (id: string): object => ({
+    ...MODERN,
+    $ref: id,
+    $defs: {
+      list: { $id: 'list', items: { $dynamicRef: '#item' }, $defs: item({}) },
+      strings: { $id: 'strings', $ref: 'list', $defs: item(STRING) },
+      numbers: { $id: 'numbers', $ref: 'list', $defs: item(NUMBER) },
+    },
+  });
+  const meta = { $ref: MODERN.$schema };
+  check([
+    [date, { ...MODERN, ...date }],
+    [{ ...MODERN, ...date }, date, 'FORMAT_CHANGED #/format'],
+    [evaluating(INTEGER), evaluating(NUMBER)],
+    [evaluating(NUMBER), evaluating(INTEGER), 'UNEVALUATED_PROPERTIES_NARROWED #/unevaluatedProperties'],
+    [listOf('strings'), listOf('numbers'), 'DYNAMIC_REF_CHANGED #/dynamicRef'],
+    [closed({ meta }), closed({ meta, a: STRING })],
+    [STRING, { anyOf: [{ $ref: '#' }, STRING] }, 'REFERENCE_CYCLE #/'],
+  ]);
+});
+
 test('a oneOf of closed event types with optional fields may gain types and fields', () => {
   const events = (...types: string[][]): object => ({
     oneOf: types.map((_, index) => ref(index)),

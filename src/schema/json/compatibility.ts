@@ -1,6 +1,8 @@
 /**
  * Decides whether a JSON Schema accepts the data of another. The rules and their names are those of
- * Confluent's strict policy, extended to every keyword that constrains a value.
+ * Confluent's strict policy, extended to every keyword that constrains a value. What they cannot prove is
+ * incompatible, with three lenient rules: a default fills a required property, open objects lack the
+ * properties that the writer does not declare, and Kafka Connect's bytes may change their type.
  */
 import type { Budget } from '../budget.ts';
 import {
@@ -11,24 +13,50 @@ import {
   PairMap,
 } from '../comparison.ts';
 import { SchemaError } from '../format.ts';
+import { printJson } from '../json-tree.ts';
 import { compareArrays, compareObjects } from './container-rules.ts';
+import { DeclarationIndex } from './declarations.ts';
 import { COMPATIBLE, type Comparer, type Differences, difference } from './difference.ts';
-import { areDistinct, commonShape } from './overlap.ts';
+import { admitsNonObjects, areDistinct, commonShape } from './overlap.ts';
 import { UnsupportedPatternError } from './pattern.ts';
 import { type CombinedShape, type Shape, shapeOf } from './shape.ts';
 import { annotation, JSON_TYPES, type Subschema } from './subschema.ts';
+import { allSubschemas, hasEndlessCycle } from './traversal.ts';
 import { added, changed, compareEnums, compareNumberKeywords, compareStringKeywords } from './value-rules.ts';
 
 export function findIncompatibilities(reader: Subschema, writer: Subschema): string[] {
   try {
-    return new Comparison(comparisonBudget())
-      .run(writer, reader)
-      .map(({ type, path, description }) =>
-        incompatibilityMessage(type, `${description} (path '#${path || '/'}')`),
-      );
+    return compareRoots(writer, reader, comparisonBudget()).map(({ type, path, description }) =>
+      incompatibilityMessage(type, `${description} (path '#${path || '/'}')`),
+    );
   } catch (error) {
     throw error instanceof UnsupportedPatternError ? new SchemaError('SCHEMA_INVALID', error.message) : error;
   }
+}
+
+function compareRoots(writer: Subschema, reader: Subschema, budget: Budget): Differences {
+  const [written, read] = [allSubschemas(writer, budget), allSubschemas(reader, budget)];
+  if (
+    hasEndlessCycle(read) &&
+    !(hasEndlessCycle(written) && printJson(writer.source) === printJson(reader.source))
+  )
+    return difference('REFERENCE_CYCLE', '', 'The reader schema applies a subschema to one value endlessly');
+  const selecting = new Set(
+    [...written, ...read].flatMap(({ dynamicRef }) => [...(dynamicRef?.candidates.keys() ?? [])]),
+  );
+  const strict = new Comparison(budget, selecting, null);
+  const lenient = new Comparison(budget, selecting, {
+    strict,
+    declarations: new DeclarationIndex(writer, budget),
+  });
+  return lenient.run(shapeOf(writer), shapeOf(reader));
+}
+
+interface Leniency {
+  /** Compares conditions, as in `not` and `if`, where accepting a value leniently would reject another. */
+  readonly strict: Comparison;
+  /** Of the writer. */
+  readonly declarations: DeclarationIndex;
 }
 
 /** A pair whose comparison is in progress. A recursive use assumes that it is compatible. */
@@ -38,24 +66,38 @@ interface Pending {
 
 class Comparison implements Comparer {
   readonly budget: Budget;
+  /** The URIs of the resources that select the target of a dynamic reference once they are entered. */
+  readonly #selecting: ReadonlySet<string>;
+  readonly #leniency: Leniency | null;
   readonly #incompatible = new PairMap<Shape, Differences>();
   /** The pairs of this pass that are in progress or compatible. */
   #visited = new PairMap<Shape, Pending>();
   #hasWrongAssumption = false;
   #depth = 0;
 
-  constructor(budget: Budget) {
+  constructor(budget: Budget, selecting: ReadonlySet<string>, leniency: Leniency | null) {
     this.budget = budget;
+    this.#selecting = selecting;
+    this.#leniency = leniency;
+  }
+
+  get isLenient(): boolean {
+    return this.#leniency !== null;
   }
 
   /** A wrong assumption can only hide differences, so passes repeat until one finds some or assumes right. */
-  run(writer: Subschema, reader: Subschema): Differences {
+  run(writer: Shape, reader: Shape): Differences {
     for (;;) {
+      const differences = this.#compareShapes(writer, reader);
+      if (!this.#hasWrongAssumption) return differences;
       this.#visited = new PairMap();
       this.#hasWrongAssumption = false;
-      const differences = this.compare(writer, reader, '');
-      if (differences.length > 0 || !this.#hasWrongAssumption) return differences;
+      if (differences.length > 0) return differences;
     }
+  }
+
+  implies(first: Subschema, second: Subschema): boolean {
+    return this.#implies(shapeOf(first), shapeOf(second));
   }
 
   compare(writer: Subschema, reader: Subschema, path: string): Differences {
@@ -66,6 +108,13 @@ class Comparison implements Comparer {
 
   #accepts(writer: Shape, reader: Shape): boolean {
     return this.#compareShapes(writer, reader).length === 0;
+  }
+
+  #implies(first: Shape, second: Shape): boolean {
+    if (this.#leniency === null) return this.#accepts(first, second);
+    const { strict } = this.#leniency;
+    strict.#depth = this.#depth;
+    return strict.run(first, second).length === 0;
   }
 
   #compareShapes(writer: Shape, reader: Shape): Differences {
@@ -89,6 +138,8 @@ class Comparison implements Comparer {
   }
 
   #compareNew(writer: Shape, reader: Shape): Differences {
+    if (writer.kind === 'false' || reader.kind === 'empty') return COMPATIBLE;
+    if (this.#changesDynamicScope(writer.schema, reader.schema)) return changed('dynamicRef');
     if (writer.kind === 'ref' || reader.kind === 'ref')
       return this.#compareShapes(follow(writer), follow(reader));
     if (writer.kind === 'combined' && reader.kind === 'combined') {
@@ -112,9 +163,11 @@ class Comparison implements Comparer {
       return [...keywords, ...difference('TYPE_NARROWED', '', 'The type changed from number to integer')];
     }
     if (writer.kind === reader.kind) return this.#compareKeywords(writer.kind, writer.schema, reader.schema);
-    if (writer.kind === 'false' || reader.kind === 'empty') return COMPATIBLE;
     // Kafka Connect has changed the JSON type that it uses for bytes.
-    if ([writer, reader].every(({ schema }) => annotation(schema, 'connect.type') === 'bytes'))
+    if (
+      this.isLenient &&
+      [writer, reader].every(({ schema }) => annotation(schema, 'connect.type') === 'bytes')
+    )
       return COMPATIBLE;
     return difference('TYPE_CHANGED', '', `The type changed from ${describe(writer)} to ${describe(reader)}`);
   }
@@ -127,28 +180,44 @@ class Comparison implements Comparer {
         return compareEnums(writer, reader, this.budget);
       case 'conditional':
         return this.#compareConditionals(writer.applicators, reader.applicators);
+      case 'dynamic':
+        return this.#compareDynamicRefs(writer, reader);
       case 'object':
         return compareObjects(writer, reader, this);
       case 'array':
         return compareArrays(writer, reader, this);
       case 'not': {
         const [before, after] = [writer.applicators.not as Subschema, reader.applicators.not as Subschema];
-        if (this.#accepts(shapeOf(after), shapeOf(before))) return COMPATIBLE;
+        if (this.implies(after, before)) return COMPATIBLE;
         return difference('NOT_TYPE_EXTENDED', '/not', 'The reader schema excludes more values');
       }
       case 'null':
       case 'boolean':
-      case 'empty':
-      case 'false':
         return COMPATIBLE;
       default:
         throw new Error(`No rule compares two shapes of the kind ${kind}`);
     }
   }
 
+  #changesDynamicScope(writer: Subschema, reader: Subschema): boolean {
+    const [before, after] = [writer.scope.baseUri, reader.scope.baseUri];
+    return before !== after && (this.#selecting.has(before) || this.#selecting.has(after));
+  }
+
+  /** Both schemas have entered the same resources, so they select corresponding targets. */
+  #compareDynamicRefs({ dynamicRef: before }: Subschema, { dynamicRef: after }: Subschema): Differences {
+    if (before === undefined || before.candidates.size !== after?.candidates.size)
+      return changed('dynamicRef');
+    const differences = [...before.candidates].flatMap(([uri, written]) => {
+      const read = after.candidates.get(uri);
+      return read === undefined ? changed('dynamicRef') : this.compare(written, read, '');
+    });
+    return differences.length > 0 ? differences : this.compare(before.initial, after.initial, '');
+  }
+
   #compareConditionals(before: Subschema['applicators'], after: Subschema['applicators']): Differences {
-    const [first, second] = [shapeOf(before.if as Subschema), shapeOf(after.if as Subschema)];
-    if (!this.#accepts(first, second) || !this.#accepts(second, first)) return changed('if');
+    const [first, second] = [before.if as Subschema, after.if as Subschema];
+    if (!this.implies(first, second) || !this.implies(second, first)) return changed('if');
     return (['then', 'else'] as const).flatMap((keyword) => {
       const [written, read] = [before[keyword], after[keyword]];
       if (read === undefined) return COMPATIBLE;
@@ -161,8 +230,10 @@ class Comparison implements Comparer {
     if (combinator === 'allOf' && options.length !== 1) return false;
     const index = options.findIndex((option) => this.#accepts(writer, option));
     if (index < 0 || combinator !== 'oneOf') return index >= 0;
+    const declared = this.#leniency?.declarations.at(writer.schema) ?? null;
+    const context = { declared, isObject: writer.schema.type === 'object' };
     return options.every(
-      (option, other) => other === index || areDistinct(writer, option, writer.schema, this.budget),
+      (option, other) => other === index || areDistinct(writer, option, context, this.budget),
     );
   }
 
@@ -209,7 +280,7 @@ class Comparison implements Comparer {
   ): boolean {
     return readers.some((reader, index) => {
       const owner = owners.get(index);
-      if (owner !== undefined && this.#accepts(reader, owner)) return false;
+      if (owner !== undefined && this.#implies(reader, owner)) return false;
       return owners
         .entries()
         .some(([other, option]) => other !== index && this.#overlaps(writer, option, reader));
@@ -218,10 +289,22 @@ class Comparison implements Comparer {
 
   /** Whether data that is valid under an option of the writer may match `reader`. */
   #overlaps({ schema, combinator, options }: CombinedShape, option: Shape, reader: Shape): boolean {
-    if (areDistinct(option, reader, schema, this.budget)) return false;
-    // Event types with optional fields all match `{}`, but what matches two options was never valid.
-    const common = combinator === 'oneOf' ? commonShape(option, reader, this.budget) : null;
-    return common === null || !options.some((rival) => rival !== option && this.#accepts(common, rival));
+    // What matches two options of `oneOf` was never valid.
+    const hasRival = (matches: (rival: Shape) => boolean): boolean =>
+      combinator === 'oneOf' &&
+      options.some((rival) => {
+        this.budget.spend();
+        return rival !== option && matches(rival);
+      });
+    const declared = this.#leniency?.declarations.at(
+      schema,
+      combinator === 'oneOf' ? [option.schema] : undefined,
+    );
+    const isObject = schema.type === 'object' || (admitsNonObjects(option) && hasRival(admitsNonObjects));
+    if (areDistinct(option, reader, { declared: declared ?? null, isObject }, this.budget)) return false;
+    // For example, event types with optional fields all match `{}`.
+    const common = commonShape(option, reader, this.budget);
+    return common === null || !hasRival((rival) => this.#implies(common, rival));
   }
 
   /** Finds a maximum matching with augmenting paths. Maps a reader's index to a writer it accepts. */

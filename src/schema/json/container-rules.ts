@@ -12,7 +12,7 @@ import {
   propertyPath,
   setChange,
 } from './difference.ts';
-import { indirectSelectors, type UnevaluatedKeyword } from './evaluated.ts';
+import { indirectSelectors, type Selector, type UnevaluatedKeyword } from './evaluated.ts';
 import type { Pattern } from './pattern.ts';
 import { shapeOf } from './shape.ts';
 import { annotation, type Subschema } from './subschema.ts';
@@ -39,7 +39,8 @@ export function compareObjects(writer: Subschema, reader: Subschema, comparer: C
       differences.push(removedMember({ noun: 'property', path, schema }, model, comparer));
       continue;
     }
-    if (needsValue(reader, name) && !writer.required?.has(name)) differences.push(becameRequired(name));
+    if (needsValue(reader, name, comparer) && !writer.required?.has(name))
+      differences.push(becameRequired(name));
     differences.push(comparer.compare(schema, updated, path));
   }
   for (const [name, schema] of reader.properties ?? []) {
@@ -150,15 +151,15 @@ function compareContains(writer: Subschema, reader: Subschema, comparer: Compare
   const [before, after] = [writer.applicators.contains, reader.applicators.contains];
   if (before === undefined || after === undefined || reader.limits.maxContains === undefined)
     return differences;
-  return comparer.compare(after, before, '').length === 0 ? differences : changed('contains');
+  return comparer.implies(after, before) ? differences : changed('contains');
 }
 
-function needsValue(object: Subschema, name: string): boolean {
+function needsValue(object: Subschema, name: string, { isLenient }: Comparer): boolean {
   const property = object.properties?.get(name);
   return (
     object.required?.has(name) === true &&
     property !== undefined &&
-    annotation(property, 'default') === undefined
+    (!isLenient || annotation(property, 'default') === undefined)
   );
 }
 
@@ -171,10 +172,10 @@ function addedProperty(
   const member: Member = { noun: 'property', path: propertyPath('properties', name), schema };
   const model =
     patternFor(writer, name, comparer) ?? writtenModel(writer, 'unevaluatedProperties', name, comparer);
-  const isMandatory = needsValue(reader, name) && !writer.required?.has(name);
+  const isMandatory = needsValue(reader, name, comparer) && !writer.required?.has(name);
   if (model === 'open') {
     const prefix = reader.required?.has(name) ? 'REQUIRED_PROPERTY' : 'OPTIONAL_PROPERTY';
-    const hasDefault = reader.required?.has(name) && !needsValue(reader, name);
+    const hasDefault = reader.required?.has(name) && !needsValue(reader, name, comparer);
     const differences = addedToOpenModel(member, hasDefault ? `${prefix}_WITH_DEFAULT` : prefix);
     return isMandatory && differences.length === 0 ? becameRequired(name) : differences;
   }
@@ -293,13 +294,25 @@ function compareUnevaluated(
   if (after === undefined || shapeOf(after).kind === 'empty') return COMPATIBLE;
   if (before === undefined || shapeOf(before).kind === 'empty') return restricted(keyword, after);
   // Dropping a member from an open subschema is otherwise compatible, but exposes it to this keyword.
-  const kept = new Set(indirectSelectors(reader, keyword, comparer.budget).map(({ key }) => key));
-  if (indirectSelectors(writer, keyword, comparer.budget).some(({ key }) => !kept.has(key))) {
+  const kept = Map.groupBy(indirectSelectors(reader, keyword, comparer.budget), ({ key }) => key);
+  const isKept = (written: Selector): boolean =>
+    kept.get(written.key)?.some((read) => appliesWhenever(read, written, comparer)) === true;
+  if (!indirectSelectors(writer, keyword, comparer.budget).every(isKept)) {
     const description = `${keyword} now applies to members that a subschema of the writer evaluates`;
     return difference(`${typePrefix(keyword)}_NARROWED`, `/${keyword}`, description);
   }
   if (before.source === false) return COMPATIBLE;
   return after.source === false ? restricted(keyword, after) : comparer.compare(before, after, `/${keyword}`);
+}
+
+function appliesWhenever(read: Selector, written: Selector, comparer: Comparer): boolean {
+  return read.guards.every(({ schema, mustMatch }, index) => {
+    const before = written.guards[index]?.schema;
+    return (
+      before !== undefined &&
+      (mustMatch ? comparer.implies(before, schema) : comparer.implies(schema, before))
+    );
+  });
 }
 
 function restricted(keyword: string, after: Subschema): Differences {

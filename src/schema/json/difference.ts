@@ -14,6 +14,10 @@ export type Differences = readonly Difference[];
 /** What the rules for one type need from the comparison that they are part of. */
 export interface Comparer {
   readonly budget: Budget;
+  /** Whether the rules that trust the schema's author apply, such as that a default fills a missing value. */
+  readonly isLenient: boolean;
+  /** Whether every value that matches `first` provably matches `second`, without those rules. */
+  implies(first: Subschema, second: Subschema): boolean;
   /** Lists the changes that keep `reader` from accepting everything that `writer` accepts. */
   compare(writer: Subschema, reader: Subschema, path: string): Differences;
 }

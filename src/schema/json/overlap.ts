@@ -1,18 +1,28 @@
 /** Decides whether two alternatives of a `oneOf` can be told apart. A value that matches both is invalid. */
 import type { Budget } from '../budget.ts';
+import type { Declarations } from './declarations.ts';
 import { type CombinedShape, type Shape, shapeOf, valuesOf } from './shape.ts';
 import { JSON_TYPES, type Subschema } from './subschema.ts';
 
 /** Bounds the descent through references and properties, which may form cycles. */
 const MAX_DEPTH = 12;
 
-/**
- * Whether no data of `writer` matches `reader`. As an exception to the strict policy, data is assumed to lack
- * the properties that the writer does not declare, so that a union of event types can gain a member.
- * @param enclosing the subschema that has `writer` as an alternative; its properties count as declared
- */
-export function areDistinct(writer: Shape, reader: Shape, enclosing: Subschema, budget: Budget): boolean {
-  return new Distinction([enclosing], budget).holds(writer, reader, 0);
+/** What is known about the writer's value apart from its shape. */
+export interface Context {
+  /** If set, the value is assumed to lack all other properties, which tells open event types apart. */
+  readonly declared: Declarations | null;
+  readonly isObject: boolean;
+}
+
+/** Whether no data of `writer` matches `reader`. */
+export function areDistinct(writer: Shape, reader: Shape, context: Context, budget: Budget): boolean {
+  return new Distinction(context, budget).holds(writer, reader, 0);
+}
+
+/** Whether the shape has keywords for objects only and no `type`, so that all other values match it. */
+export function admitsNonObjects(shape: Shape): boolean {
+  const { kind, schema } = resolve(shape);
+  return kind === 'object' && schema.type === undefined;
 }
 
 /** For two closed objects, returns a shape that admits all the data that matches both. Otherwise null. */
@@ -30,12 +40,11 @@ export function commonShape(first: Shape, second: Shape, budget: Budget): Shape 
 
 /** Compares two shapes that describe the same value. */
 class Distinction {
-  /** The subschemas that apply to the writer's value. */
-  readonly #writers: readonly Subschema[];
+  readonly #context: Context;
   readonly #budget: Budget;
 
-  constructor(writers: readonly Subschema[], budget: Budget) {
-    this.#writers = writers;
+  constructor(context: Context, budget: Budget) {
+    this.#context = context;
     this.#budget = budget;
   }
 
@@ -47,43 +56,47 @@ class Distinction {
     if (writer.kind === 'false' || reader.kind === 'false') return true;
     if (writer.kind === 'ref') return distinct(shapeOf(writer.target), reader);
     if (reader.kind === 'ref') return distinct(writer, shapeOf(reader.target));
-    if (writer.kind === 'combined')
-      return writer.options[quantifierOf(writer)]((each) =>
-        new Distinction([...this.#writers, writer.schema], budget).holds(each, reader, depth + 1),
-      );
-    if (reader.kind === 'combined')
-      return reader.options[quantifierOf(reader)]((each) => distinct(writer, each));
+    if (writer.kind === 'combined') {
+      const inner = this.#within(writer);
+      return writer.options[quantifierOf(writer)]((each) => inner.holds(each, reader, depth + 1));
+    }
+    if (reader.kind === 'combined') {
+      const inner = this.#within(reader);
+      return reader.options[quantifierOf(reader)]((each) => inner.holds(writer, each, depth + 1));
+    }
     if (writer.kind === 'enum' && reader.kind === 'enum') {
       budget.spend(valuesOf(writer.schema).size);
       return valuesOf(writer.schema).isDisjointFrom(valuesOf(reader.schema));
     }
-    if (writer.kind === 'object' && reader.kind === 'object')
-      return this.#objects(writer.schema, reader.schema, depth);
+    if (writer.kind === 'object' && reader.kind === 'object') {
+      const isObject = this.#context.isObject || !(admitsNonObjects(writer) && admitsNonObjects(reader));
+      return isObject && this.#objects(writer.schema, reader.schema, depth);
+    }
     const [first, second] = [typesOf(writer, budget), typesOf(reader, budget)];
     return first !== null && second !== null && first.isDisjointFrom(second);
   }
 
-  #objects(writer: Subschema, reader: Subschema, depth: number): boolean {
-    return [...(reader.required ?? []), ...(writer.required ?? [])].some((name) => {
-      this.#budget.spend();
-      const [written, read] = [writer.properties?.get(name), reader.properties?.get(name)];
-      if (written !== undefined && read !== undefined)
-        return new Distinction([], this.#budget).holds(shapeOf(written), shapeOf(read), depth + 1);
-      if (writer.required?.has(name)) return read === undefined && isClosed(reader);
-      return written === undefined && (isClosed(writer) || !this.#isDeclared(name));
-    });
+  /** A value that matches both shapes is an object if either says so. */
+  #within({ combinator, options }: CombinedShape): Distinction {
+    if (this.#context.isObject || combinator !== 'allOf') return this;
+    this.#budget.spend(options.length);
+    const isObject = options.some((option) => resolve(option).schema.type === 'object');
+    return new Distinction({ ...this.#context, isObject }, this.#budget);
   }
 
-  #isDeclared(name: string): boolean {
-    // The set grows during the iteration.
-    const parts = new Set(this.#writers);
-    for (const { properties, refs, combinators } of parts) {
-      if (properties?.has(name)) return true;
-      const included = [...refs, ...(combinators.allOf ?? [])];
-      this.#budget.spend(included.length);
-      for (const part of included) parts.add(part);
-    }
-    return false;
+  #objects(writer: Subschema, reader: Subschema, depth: number): boolean {
+    const { declared } = this.#context;
+    const names = [...(reader.required ?? []), ...(writer.required ?? [])];
+    return names.some((name) => {
+      this.#budget.spend();
+      const [written, read] = [writer.properties?.get(name), reader.properties?.get(name)];
+      if (written !== undefined && read !== undefined) {
+        const context = { declared: declared?.ofProperty(name) ?? null, isObject: false };
+        return new Distinction(context, this.#budget).holds(shapeOf(written), shapeOf(read), depth + 1);
+      }
+      if (writer.required?.has(name)) return read === undefined && isClosed(reader);
+      return written === undefined && (isClosed(writer) || declared?.has(name) === false);
+    });
   }
 }
 

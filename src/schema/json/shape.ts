@@ -9,7 +9,7 @@ export type Shape = SimpleShape | CombinedShape | RefShape;
 
 export interface SimpleShape {
   /** `enum` includes `const`. Unless the subschema has a `type`, a JSON type admits all others too. */
-  readonly kind: JsonType | 'empty' | 'false' | 'enum' | 'not' | 'conditional';
+  readonly kind: JsonType | 'empty' | 'false' | 'enum' | 'not' | 'conditional' | 'dynamic';
   readonly schema: Subschema;
 }
 
@@ -46,12 +46,7 @@ function createShape(schema: Subschema): Shape {
   if (schema.source === false) return { kind: 'false', schema };
   const parts: Shape[] = schema.refs.map((target) => ({ kind: 'ref', schema, target }));
   const simple = (kind: SimpleShape['kind']): Shape => ({ kind, schema });
-  if (schema.dynamicRef !== undefined) {
-    // Comparing each possible target with its counterpart covers whichever one a path selects.
-    const targets = new Set([schema.dynamicRef.initial, ...schema.dynamicRef.candidates.values()]);
-    const options = [...targets].map((target): Shape => ({ kind: 'ref', schema, target }));
-    parts.push({ kind: 'combined', schema, combinator: 'anyOf', options });
-  }
+  if (schema.dynamicRef !== undefined) parts.push(simple('dynamic'));
   if ((schema.enum ?? schema.const) !== undefined) parts.push(simple('enum'));
   for (const combinator of COMBINATORS) {
     const options = schema.combinators[combinator];

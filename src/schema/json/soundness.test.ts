@@ -1,113 +1,143 @@
 // Checks the compatibility rules against the validator, with random schemas and random edits of them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rounds, SEED } from '../../../test/harness/rounds.ts';
+import { IS_FULL, SEED } from '../../../test/harness/rounds.ts';
 import { Random } from '../../base/random.ts';
 import { attempt, type ParsedSchema, SchemaError } from '../format.ts';
 import { parseJsonSchema } from './json-schema.ts';
-import { APPLICATORS, COUNT_LIMITS, JSON_TYPES } from './subschema.ts';
+import {
+  type Keywords,
+  objectsIn,
+  type Schema,
+  SchemaGenerator,
+  subschemasOf,
+  VALUES,
+} from './testing/random-schemas.ts';
 
-type Schema = boolean | Record<string, unknown>;
+const SCHEMAS = IS_FULL ? 20_000 : 200;
+const EDITS_PER_SCHEMA = 8;
+const IN_PLACE = ['allOf', 'anyOf', 'oneOf', 'not', 'if', 'then', 'else', 'dependentSchemas'];
+const ITEMS = ['prefixItems', 'items', 'additionalItems', 'unevaluatedItems', 'contains'];
 
-const SCALARS = [null, true, 0, 1, 1.5, 2, '', 'a', 'ab', '2025-01-31'];
-const VALUES = [
-  ...SCALARS,
-  [],
-  {},
-  ...[1, 'a', 1.5, [], {}].flatMap((x) => [
-    [x],
-    [x, x],
-    [1, x],
-    [x, 'a', 2],
-    { a: x },
-    { b: x },
-    { a: 1, b: x },
-  ]),
-].map((value) => JSON.stringify(value));
-
-/** Omits `default` and a `required` within `oneOf`, for which the rules trust the schema's author. */
-function randomKeyword(random: Random, depth: number, mayRequire: boolean): [string, unknown] {
-  const child = (): Schema => randomSchema(random, depth - 1, mayRequire);
-  const name = (): string => random.pick(['a', 'b']);
-  const several = <T>(create: () => T): T[] => Array.from({ length: random.between(1, 2) }, create);
-  const leaves: (() => [string, unknown])[] = [
-    () => ['type', random.pick(JSON_TYPES)],
-    () => ['type', several(() => random.pick(JSON_TYPES))],
-    () => ['const', random.pick(SCALARS)],
-    () => ['enum', several(() => random.pick(SCALARS))],
-    () => [random.pick([...COUNT_LIMITS, 'minimum', 'exclusiveMaximum', 'multipleOf']), random.between(1, 2)],
-    () =>
-      random.pick<[string, unknown]>([
-        ['pattern', name()],
-        ['format', 'date'],
-        ['uniqueItems', true],
-      ]),
-    () => (mayRequire ? ['required', several(name)] : ['dependentRequired', { a: ['b'] }]),
-  ];
-  const branches: (() => [string, unknown])[] = [
-    () => [random.pick(APPLICATORS), child()],
-    () => [random.pick(APPLICATORS), child()],
-    () => [random.pick(['properties', 'patternProperties', 'dependentSchemas']), { [name()]: child() }],
-    () => [random.pick(['allOf', 'anyOf', 'prefixItems']), several(child)],
-    () => ['oneOf', several(() => randomSchema(random, depth - 1, false))],
-  ];
-  return random.pick(depth > 0 && random.chance(0.7) ? branches : leaves)();
+function parse(schema: Keywords): ParsedSchema {
+  return parseJsonSchema({ text: JSON.stringify(schema), dependencies: new Map() });
 }
 
-function randomSchema(random: Random, depth: number, mayRequire: boolean): Schema {
-  if (random.chance(0.2)) return random.chance(0.3);
-  const length = random.between(1, depth + 1);
-  return Object.fromEntries(Array.from({ length }, () => randomKeyword(random, depth, mayRequire)));
+function accepts(schema: ParsedSchema, value: unknown): boolean {
+  return !(attempt(() => schema.encode(JSON.stringify(value))) instanceof SchemaError);
 }
 
-/** Adds, replaces or removes a keyword of the schema or of one of its subschemas. */
-function edit(random: Random, schema: unknown, mayRequire = true): unknown {
-  if (typeof schema !== 'object' || schema === null) return randomSchema(random, 1, mayRequire);
-  const entries = Object.entries<unknown>(schema as Record<string, unknown>);
-  const [keyword, value] = entries.length === 0 ? ['', null] : random.pick(entries);
-  const nested = (part: unknown): unknown => edit(random, part, mayRequire && keyword !== 'oneOf');
-  if (random.chance(0.6)) {
-    if (APPLICATORS.some((each) => each === keyword)) return { ...schema, [keyword]: nested(value) };
-    if (Array.isArray(value) && /Of$|^prefix/.test(keyword)) {
-      const index = random.below(value.length + 1);
-      return { ...schema, [keyword]: value.toSpliced(index, 1, nested(value[index])) };
-    }
-    if (/^(?:p\w*roperties|dependentSchemas)$/.test(keyword)) {
-      const members = Object.entries<unknown>(value as Record<string, unknown>);
-      return { ...schema, [keyword]: Object.fromEntries(members.map(([key, part]) => [key, nested(part)])) };
-    }
+/** A schema with the verdicts of the validator, each computed once. */
+function subject(json: Keywords): { json: Keywords; schema: ParsedSchema; accepts(value: unknown): boolean } {
+  const schema = parse(json);
+  const verdicts = new Map<unknown, boolean>();
+  return {
+    json,
+    schema,
+    accepts: (value) => verdicts.getOrInsertComputed(value, () => accepts(schema, value)),
+  };
+}
+
+/** Whether an object in the value has a property that no subschema for that object mentions. */
+function hasUndeclaredProperty(root: Keywords, entries: readonly Schema[], value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const parts = new Set(entries);
+  for (const part of parts) {
+    if (typeof part === 'boolean') continue;
+    if ('$ref' in part) parts.add(part['$ref'] === '#' ? root : ((root['$defs'] as Keywords)['d'] as Schema));
+    const options = (part['oneOf'] ?? []) as Schema[];
+    const matches = (option: Schema): boolean =>
+      JSON.stringify([option, root['$defs']]).includes('"#"') ||
+      accepts(parse({ $schema: root['$schema'], $defs: root['$defs'], allOf: [option] }), value);
+    for (const [keyword, child] of subschemasOf(part))
+      if (IN_PLACE.includes(keyword) && (keyword !== 'oneOf' || (options.includes(child) && matches(child))))
+        parts.add(child);
   }
-  const change = random.chance(0.4) ? [keyword, undefined] : randomKeyword(random, 1, mayRequire);
-  return { ...schema, ...Object.fromEntries([change]) };
+  const objects = [...parts].filter((part) => typeof part === 'object');
+  if (Array.isArray(value)) {
+    const children = objects
+      .flatMap(subschemasOf)
+      .flatMap(([key, child]) => (ITEMS.includes(key) ? [child] : []));
+    return value.some((item) => hasUndeclaredProperty(root, children, item));
+  }
+  return Object.entries(value).some(([name, member]) => {
+    const children = objects.flatMap((part) => {
+      const patterns = Object.entries((part['patternProperties'] ?? {}) as Record<string, Schema>);
+      const matching = patterns
+        .filter(([pattern]) => new RegExp(pattern).test(name))
+        .map(([, child]) => child);
+      const rest = [part['additionalProperties']].filter((child) =>
+        /"(?:type|const)"/.test(JSON.stringify(child)),
+      );
+      return [(part['properties'] as Keywords | undefined)?.[name] ?? [], matching, rest].flat() as Schema[];
+    });
+    const isRequired = objects.some((part) => (part['required'] as string[] | undefined)?.includes(name));
+    return (children.length === 0 && !isRequired) || hasUndeclaredProperty(root, children, member);
+  });
 }
 
-function parse(schema: unknown, draft: object): ParsedSchema {
-  return parseJsonSchema({ text: JSON.stringify({ ...draft, allOf: [schema] }), dependencies: new Map() });
+/**
+ * Whether the reader accepts the value under the lenient rules: a property with a default need not be
+ * present, and a value with an undeclared property may match several alternatives of `oneOf`. Neither applies
+ * inside a condition. The third rule needs `connect.type`, which is never generated.
+ */
+function isExcused(writer: Keywords, reader: Keywords, value: unknown): boolean {
+  const mayOverlap = hasUndeclaredProperty(writer, [writer], value);
+  const relaxationsOf = (root: Keywords): (() => void)[] => {
+    const conditions = objectsIn(root).flatMap((part) => [part['not'], part['if']]);
+    const excluded = new Set(conditions.flatMap((part) => objectsIn((part ?? true) as Schema)));
+    return objectsIn(root).flatMap((part) => {
+      if (excluded.has(part)) return [];
+      const { properties = {}, required = [], oneOf, allOf = [] } = part as Record<string, never>;
+      const hasDefault = (name: string): boolean =>
+        (properties as Record<string, Keywords>)[name]?.['default'] === 1;
+      const changes = [
+        ...(required.some(hasDefault) ? [{ required: required.filter((name) => !hasDefault(name)) }] : []),
+        ...(mayOverlap && oneOf ? [{ oneOf: undefined, allOf: [...allOf, { anyOf: oneOf }] }] : []),
+      ];
+      return changes.map((change) => (): void => void Object.assign(part, change));
+    });
+  };
+  return Array.from({ length: 2 ** relaxationsOf(reader).length }).some((_, subset) => {
+    const relaxed = structuredClone(reader);
+    for (const [index, relax] of relaxationsOf(relaxed).entries()) if (subset & (1 << index)) relax();
+    return accepts(parse(relaxed), value);
+  });
 }
 
 test('a compatible schema accepts every value that its predecessor accepts', () => {
-  const random = new Random(SEED);
-  const accepts = (schema: ParsedSchema, value: string): boolean =>
-    !(attempt(() => schema.encode(value)) instanceof SchemaError);
-  const pairs = rounds(2_400);
+  const generator = new SchemaGenerator(new Random(SEED));
+  const counterexamples: string[] = [];
   let compatible = 0;
-  for (let i = 0; i < pairs; i++) {
-    const draft = random.pick([{}, { $schema: 'https://json-schema.org/draft/2020-12/schema' }]);
-    const original = randomSchema(random, 2, true);
-    const schemas = [parse(original, draft), parse(edit(random, original), draft)];
-    const [writer, reader] = (random.chance(0.5) ? schemas : schemas.toReversed()) as [
-      ParsedSchema,
-      ParsedSchema,
-    ];
+  for (let i = 0; i < SCHEMAS; i++) {
+    const original = subject(generator.document());
     assert.deepEqual(
-      reader.incompatibilitiesWith(parse(JSON.parse(reader.canonicalText).allOf[0], draft)),
+      original.schema.incompatibilitiesWith(parse(original.json)),
       [],
-      reader.canonicalText,
+      original.schema.canonicalText,
     );
-    if (reader.incompatibilitiesWith(writer).length > 0) continue;
-    compatible++;
-    const lost = VALUES.find((value) => accepts(writer, value) && !accepts(reader, value));
-    assert.equal(lost, undefined, `${lost} from ${writer.canonicalText} to ${reader.canonicalText}`);
+    const edits = Array.from({ length: EDITS_PER_SCHEMA }, () => generator.edit(original.json));
+    for (const other of [generator.document(), ...edits].map(subject)) {
+      if (other.schema.canonicalText === original.schema.canonicalText) continue;
+      for (const [writer, reader] of [
+        [original, other],
+        [other, original],
+      ] as const) {
+        if (reader.schema.incompatibilitiesWith(writer.schema).length > 0) continue;
+        compatible++;
+        // The original's verdicts are already known, so they come first.
+        const isLost = (value: unknown): boolean =>
+          original.accepts(value) === (original === writer) && other.accepts(value) === (other === writer);
+        const lost = VALUES.findIndex(
+          (value) => isLost(value) && !isExcused(writer.json, reader.json, value),
+        );
+        if (lost >= 0)
+          counterexamples.push(
+            `${JSON.stringify(VALUES[lost])} from ${writer.schema.canonicalText} to ${reader.schema.canonicalText}`,
+          );
+      }
+    }
   }
-  assert.ok(compatible > pairs / 4, `only ${compatible} pairs are compatible`);
+  assert.deepEqual(counterexamples.sort((a, b) => a.length - b.length).slice(0, 10), []);
+  assert.ok(compatible > 2 * SCHEMAS, `only ${compatible} pairs are compatible`);
 });

@@ -31,9 +31,19 @@ export function compareStringKeywords(writer: Subschema, reader: Subschema): Dif
   return [
     ...compareBounds(writer.limits, reader.limits, ['maxLength', 'minLength']),
     ...compareOpaque('pattern', writer.pattern?.source, reader.pattern?.source),
-    // Even where `format` is only an annotation, the code that is generated from it rejects other text.
-    ...compareOpaque('format', writer.format, reader.format),
+    ...compareFormats(writer, reader),
   ];
+}
+
+/** Even where `format` is only an annotation, the code that is generated from it rejects other text. */
+function compareFormats(writer: Subschema, reader: Subschema): Differences {
+  const differences = compareOpaque('format', writer.format, reader.format);
+  if (differences.length > 0 || reader.format === undefined || !reader.scope.assertsFormats)
+    return differences;
+  // Draft 7 has added IDNA's rules to `hostname`.
+  const isStricter = reader.format === 'hostname' && writer.scope.draft < 7 && reader.scope.draft >= 7;
+  if (writer.scope.assertsFormats && !isStricter) return COMPATIBLE;
+  return difference('FORMAT_CHANGED', '/format', "The reader's draft checks the format more strictly");
 }
 
 export function compareEnums(writer: Subschema, reader: Subschema, budget: Budget): Differences {
