@@ -183,6 +183,8 @@ test('a value that does not match is rejected with its path', () => {
     [order, '{}', /at \$\.lines: the field is missing/],
     [order, '{"lines":[],"extra":1}', /Order has no field "extra"/],
     [order, '{"lines":', /Invalid JSON/],
+    [order, '{"lines":[{"count":1,"count":2}]}', /"count" is repeated/],
+    [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', /"a" is repeated/],
     [['int', 'long'], '1', /matches int and long; wrap it, as in \{"int": \.\.\.\}/],
     [['null', 'int'], '[]', /expected one of \[null, int\]/],
     [[], 'null', /expected one of \[\]/],

@@ -28,7 +28,7 @@ export function encodeValue(
   { logicalTypes }: ValueOptions,
 ): Buffer {
   // Every level may have a union wrapper.
-  const json = parseJson(text, 'VALUE_INVALID', { maxDepth: 2 * MAX_SCHEMA_DEPTH + 1 });
+  const json = parseJson(text, 'VALUE_INVALID', { maxDepth: 2 * MAX_SCHEMA_DEPTH + 1, uniqueKeys: true });
   const converter = new Converter(wire, valueBudget(text.length), logicalTypes);
   const value = converter.convert(type, json, { depth: 0, isDefault: false });
   if (!(value instanceof Mismatch)) return wire.write(value);

@@ -40,6 +40,7 @@ const ROOT_SCOPE: Scope = { ...dialectOf(7), baseUri: 'schema://registry/' };
  * tuples, so the schema keeps every constraint that it has in draft 7.
  */
 const INFERRED_DIALECT: Dialect = { ...dialectOf(2019), assertsFormats: true };
+const ANY_SCHEMA: Located = { json: new Map([['type', ['object', 'boolean']]]), scope: ROOT_SCOPE };
 const META_SCHEMA_URI =
   /^https?:\/\/json-schema\.org\/(?:(draft-0[467]|draft\/2019-09|draft\/2020-12)\/)?(?:schema|(meta\/[\w-]+))#?$/;
 const DRAFTS: Readonly<Record<string, Draft>> = {
@@ -63,6 +64,11 @@ const NAME_KEYWORDS = new Set([
 
 export class Documents {
   readonly root: Located;
+  /**
+   * For a stored schema that is invalid otherwise. It is read with the fewest checks that a registry may have
+   * accepted it under: in the draft that it declares or else draft 7, and without consulting meta-schemas.
+   */
+  readonly isLax: boolean;
   readonly #byName = new Map<string, Located>();
   /** Documents, subschemas with an `$id`, and anchors. */
   readonly #byUri = new Map<string, Located>();
@@ -71,12 +77,10 @@ export class Documents {
   readonly #dynamicAnchors = new Map<string, Map<string, Located>>();
   readonly #metaSchemas = new Map<Draft, Located[]>();
   readonly #dependencies: ReadonlyMap<string, Json>;
-  readonly #infersDraft: boolean;
 
-  /** @param infersDraft false reads a document without `$schema` as draft 7, whatever keywords it uses */
-  constructor(root: Json, dependencies: ReadonlyMap<string, Json>, infersDraft: boolean) {
+  constructor(root: Json, dependencies: ReadonlyMap<string, Json>, isLax: boolean) {
     this.#dependencies = dependencies;
-    this.#infersDraft = infersDraft;
+    this.isLax = isLax;
     this.root = this.#addDocument(root, ROOT_SCOPE);
     for (const [name, json] of dependencies) {
       const baseUri = resolveUri(name, this.root.scope.baseUri);
@@ -93,7 +97,10 @@ export class Documents {
   resolve(ref: string, scope: Scope): Located {
     const [address, fragment] = splitFragment(ref);
     const uri = resolveUri(address, scope.baseUri);
-    const resource = this.#byUri.get(uri) ?? this.#byName.get(address) ?? this.#metaSchema(uri);
+    const registered = this.#byUri.get(uri) ?? this.#byName.get(address);
+    if (registered === undefined && this.isLax && META_SCHEMA_URI.test(uri))
+      return fragment === '' ? ANY_SCHEMA : { json: true, scope };
+    const resource = registered ?? this.#metaSchema(uri);
     if (resource === undefined) {
       throw invalid(
         `$ref ${excerpt(ref)} is not among the schema's references; URLs and files are never read`,
@@ -134,7 +141,7 @@ export class Documents {
   /** `$schema` names a draft, or a custom meta-schema among the references. */
   #declaredDialect(json: Json): Dialect | undefined {
     const uri = json instanceof Map ? json.get('$schema') : undefined;
-    const custom = typeof uri === 'string' ? this.#dependencies.get(uri) : undefined;
+    const custom = typeof uri === 'string' && !this.isLax ? this.#dependencies.get(uri) : undefined;
     const draft = declaredDraft(json) ?? declaredDraft(custom ?? null);
     if (draft === undefined) return undefined;
     const vocabularies = custom instanceof Map ? custom.get('$vocabulary') : undefined;
@@ -145,7 +152,7 @@ export class Documents {
 
   #addDocument(json: Json, outer: Scope): Located {
     const inferred = (): Dialect =>
-      this.#infersDraft && outer.draft === 7 && usesLaterKeywords(json) ? INFERRED_DIALECT : outer;
+      !this.isLax && outer.draft === 7 && usesLaterKeywords(json) ? INFERRED_DIALECT : outer;
     const scope = { ...(this.#declaredDialect(json) ?? inferred()), baseUri: outer.baseUri };
     const id = json instanceof Map ? idOf(json, scope.draft) : '';
     const baseUri = resolveUri(splitFragment(id)[0], scope.baseUri);
@@ -235,7 +242,7 @@ function usesLaterKeywords(json: Json): boolean {
 function declaredDraft(json: Json): Draft | undefined {
   const uri = json instanceof Map ? json.get('$schema') : undefined;
   const match = typeof uri === 'string' ? META_SCHEMA_URI.exec(uri) : null;
-  return match === null ? undefined : DRAFTS[match[1] ?? 'draft-04'];
+  return match === null || match[2] !== undefined ? undefined : DRAFTS[match[1] ?? 'draft-04'];
 }
 
 function idOf(json: JsonObject, draft: Draft): string {

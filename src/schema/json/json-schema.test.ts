@@ -110,6 +110,31 @@ test('a stored schema without $schema that is only valid in draft 7 stays usable
   assert.deepEqual(parse({ items: INTEGER }).incompatibilitiesWith(stored), []);
 });
 
+test('a stored schema stays usable if it misuses a meta-schema or a keyword of an earlier draft', () => {
+  const meta = (fragment: string): object => ({ $ref: `http://json-schema.org/draft-07/schema#${fragment}` });
+  const dependencies = new Map([['urn:meta', JSON.stringify(DRAFT_2020)]]);
+  for (const mistake of [
+    { properties: { a: meta('/definitions/positiveInteger') } },
+    { properties: { a: meta('/title') } },
+    { ...DRAFT_2020, dependencies: ['a'] },
+    { $schema: 'urn:meta', items: [INTEGER] },
+  ]) {
+    const source = { text: JSON.stringify({ ...mistake, required: ['a'] }), dependencies };
+    assert.throws(() => parseJsonSchema(source), { code: 'SCHEMA_INVALID' });
+    const stored = parseJsonSchema(source, true);
+    assertSeparates(stored, '{"a":1}', '{}');
+    assert.deepEqual(parse({ required: ['a'] }).incompatibilitiesWith(stored), []);
+  }
+});
+
+test('a repeated key is rejected, and decoding reports that it cannot be encoded', () => {
+  const [schema, text] = [parse({ additionalProperties: INTEGER }), '{"a":"x","a":1}'];
+  assert.throws(() => schema.encode(text), valueError(/"a" is repeated/));
+  const losses: string[] = [];
+  assert.equal(schema.decode(Buffer.from(text), { onLoss: (loss) => losses.push(loss) }), text);
+  assert.match(losses.join(), /repeats a key/);
+});
+
 test('numbers are validated and written exactly', () => {
   const cases: [string, string, string][] = [
     ['{"items":{"maximum":9223372036854775807}}', '[9223372036854775807]', '[9223372036854775808]'],

@@ -1,7 +1,14 @@
 /** JSON Schemas. */
 import { isUtf8 } from 'node:buffer';
 import { DIFFERENT_SCHEMA_TYPE } from '../comparison.ts';
-import { attempt, orThrow, type ParsedSchema, SchemaError, type SchemaSource } from '../format.ts';
+import {
+  attempt,
+  orThrow,
+  type ParsedSchema,
+  SchemaError,
+  type SchemaSource,
+  type ValueOptions,
+} from '../format.ts';
 import { printBigDecimal, printLikeJackson } from '../jackson.ts';
 import { type Json, parseJson, sortKeys } from '../json-tree.ts';
 import { findIncompatibilities } from './compatibility.ts';
@@ -18,12 +25,11 @@ import { validate } from './validator.ts';
  */
 export function parseJsonSchema(source: SchemaSource, isStored = false): ParsedSchema {
   const json = parseJson(source.text, 'SCHEMA_INVALID');
-  const load = (infersDraft: boolean): Subschema | SchemaError =>
-    attempt(() => loadSchema(new Documents(json, parseDependencies(source), infersDraft), isStored));
-  const root = load(true);
+  const load = (isLax: boolean): Subschema | SchemaError =>
+    attempt(() => loadSchema(new Documents(json, parseDependencies(source), isLax), isStored));
+  const root = load(false);
   if (!isStored) return new JsonSchema(json, orThrow(root));
-  // It may have been registered as draft 7, which ignores later keywords and the siblings of `$ref`.
-  return new JsonSchema(json, root instanceof SchemaError ? load(false) : root);
+  return new JsonSchema(json, root instanceof SchemaError ? load(true) : root);
 }
 
 function parseDependencies(source: SchemaSource): Map<string, Json> {
@@ -37,6 +43,11 @@ function parseDependencies(source: SchemaSource): Map<string, Json> {
     }
   }
   return dependencies;
+}
+
+/** Parsers disagree on which value a repeated key has, so validating one of them would prove nothing. */
+function parseValue(text: string): Json {
+  return parseJson(text, 'VALUE_INVALID', { uniqueKeys: true });
 }
 
 class JsonSchema implements ParsedSchema {
@@ -78,17 +89,20 @@ class JsonSchema implements ParsedSchema {
   }
 
   /** Does not validate: by default Confluent's serializers do not, and their records must be readable. */
-  decode(payload: Buffer): string {
+  decode(payload: Buffer, { onLoss }: ValueOptions = {}): string {
     if (!isUtf8(payload)) throw new SchemaError('VALUE_INVALID', 'Invalid JSON: the data is not UTF-8');
     const text = payload.toString();
-    parseJson(text, 'VALUE_INVALID');
+    if (attempt(() => parseValue(text)) instanceof SchemaError) {
+      parseJson(text, 'VALUE_INVALID');
+      onLoss?.('The JSON repeats a key, so it cannot be encoded');
+    }
     return text;
   }
 
   /** Keeps the text as it is, so that an import restores the exported bytes. */
   encode(text: string): Buffer {
     if (!text.isWellFormed()) throw new SchemaError('VALUE_INVALID', 'Invalid JSON: unpaired surrogate');
-    const json = parseJson(text, 'VALUE_INVALID');
+    const json = parseValue(text);
     try {
       validate(this.#root, json, text.length);
     } catch (cause) {

@@ -212,7 +212,8 @@ class Loader {
 
   #readDependencies(schema: Subschema, keywords: Keywords): void {
     // Later drafts have split `dependencies`, but recommend supporting it.
-    const names = ['dependencies', 'dependentRequired', 'dependentSchemas'];
+    const names = ['dependentRequired', 'dependentSchemas'];
+    if (keywords.scope.draft < 2019 || !this.#documents.isLax) names.unshift('dependencies');
     if (names.every((keyword) => keywords.get(keyword) === undefined)) return;
     const required = new Map<string, ReadonlySet<string>>();
     const schemas = new Map<string, Subschema>();

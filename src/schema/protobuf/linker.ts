@@ -198,7 +198,7 @@ class Linker {
       if (parent.fieldsByName.has(node.name)) throw invalidSchema(`${field.fullName} is already defined`);
       parent.fields.set(field.number, field);
       parent.fieldsByName.set(node.name, field);
-      if (!parent.fieldsByJsonName.has(field.jsonName)) parent.fieldsByJsonName.set(field.jsonName, field);
+      parent.fieldsByJsonName.getOrInsert(field.jsonName, []).push(field);
     }
   }
 

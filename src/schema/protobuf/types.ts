@@ -65,7 +65,8 @@ export interface MessageType extends Container {
   /** By number, in the order of the canonical text. */
   readonly fields: Map<number, Field>;
   readonly fieldsByName: Map<string, Field>;
-  readonly fieldsByJsonName: Map<string, Field>;
+  /** proto2 lets fields share a JSON name. */
+  readonly fieldsByJsonName: Map<string, Field[]>;
 }
 
 export interface EnumType {

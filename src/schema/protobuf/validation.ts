@@ -84,7 +84,7 @@ function validateMessage(type: MessageType, isProto3: boolean): void {
   for (const field of type.fields.values()) {
     validateField(field, isProto3);
     claims.push({ first: field.number, last: field.number, owner: `field ${field.node.name}` });
-    const other = type.fieldsByJsonName.get(field.jsonName);
+    const other = type.fieldsByJsonName.get(field.jsonName)?.[0];
     if (other !== field && !allowsJsonNameConflicts(type)) {
       throw invalidSchema(`${field.fullName} and ${other?.fullName} have the same JSON name`);
     }

@@ -85,6 +85,7 @@ test('a value that does not match is rejected with its path', () => {
     ['E', '"C"', /a value of google.protobuf.E/],
     ['repeated string', '["a",null]', /^\$\.v\[1\]: expected string/],
     ['M', '{"w":1}', /^\$\.v: google.protobuf.M has no field "w"/],
+    ['map<int64, int32>', '{"1":1,"1.0":2}', /^\$\.v\["1.0"\]: the key is repeated/],
     ['Timestamp', '"2023-02-30T00:00:00Z"', /RFC 3339/],
     ['Any', '{"@type":"t/Unknown"}', /a message of this schema/],
   ] as const) {
@@ -173,10 +174,13 @@ test('decoding reports the data that its JSON lacks', () => {
   }
 });
 
-test('decoding reports a field whose JSON name would be encoded as another field', () => {
-  const schema = parse('message M { optional int32 foo_bar = 1; optional int32 fooBar = 2; }');
-  assert.equal(decodeHex(schema, '000801', { onLoss: assert.fail }), '{"fooBar":1}');
-  assert.throws(() => decodeHex(schema, '001001', { onLoss: assert.fail }), /JSON name of another field/);
+test('fields that share a JSON name have distinct keys, and the shared name is rejected', () => {
+  const schema = parse('package p; message M { optional int32 foo_bar = 1; optional int32 fooBar = 2; }');
+  const json = '{"foo_bar":1,"[p.M.fooBar]":2}';
+  assert.equal(decodeHex(schema, '0008011002', { onLoss: assert.fail }), json);
+  assert.equal(schema.encode(json).toString('hex'), '0008011002');
+  assert.equal(schema.encode(schema.sample()).toString('hex'), '0008001000');
+  assert.throws(() => schema.encode('{"fooBar":1}'), /several fields; use "foo_bar" or "\[p.M.fooBar\]"/);
 });
 
 test('message indexes select the message', () => {

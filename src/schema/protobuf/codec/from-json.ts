@@ -14,6 +14,7 @@ import {
   type MessageType,
   mapFields,
 } from '../types.ts';
+import { fieldsWithKey, jsonKeyOf } from './json-keys.ts';
 import { Message, type Value } from './message.ts';
 import { parseDuration, parseTimestamp } from './time.ts';
 import { jsonFormOf, typeNameInUrl } from './well-known.ts';
@@ -58,8 +59,7 @@ class JsonReader {
     const message = new Message(type);
     const seen = new Map<Field | OneofNode, string>();
     for (const [key, json] of members) {
-      const field =
-        type.fieldsByJsonName.get(key) ?? type.fieldsByName.get(key) ?? this.#extension(type, key);
+      const field = this.#field(type, key, path);
       if (field === null && key === UNKNOWN_FIELDS) {
         message.trailer = this.#unknownFields(type, json, `${path}.${key}`);
         continue;
@@ -92,6 +92,13 @@ class JsonReader {
     throw mismatch(path, `fields that ${type.fullName} does not define, in base64`, json);
   }
 
+  #field(type: MessageType, key: string, path: string): Field | null {
+    const fields = fieldsWithKey(type, key);
+    if (fields.length <= 1) return fields[0] ?? this.#extension(type, key);
+    const keys = fields.map((field) => excerpt(jsonKeyOf(type, field))).join(' or ');
+    throw invalidValue(`${path}: ${excerpt(key)} is the JSON name of several fields; use ${keys}`);
+  }
+
   #extension(type: MessageType, key: string): Field | null {
     const field = /^\[.+\]$/.test(key) ? resolveExtension(key.slice(1, -1), this.#pool.root) : null;
     return field?.extendee === type ? field : null;
@@ -101,10 +108,14 @@ class JsonReader {
     const { type } = field;
     const map = mapFields(field);
     if (map !== null && type.kind === 'message') {
+      const keys = new Set<Value>();
       for (const [text, item] of object(json, path)) {
         const itemPath = `${path}[${excerpt(text)}]`;
         const isBoolean = map.key.type.kind === 'bool' && (text === 'true' || text === 'false');
         const key = this.#value(map.key.type, isBoolean ? text === 'true' : text, itemPath);
+        // An integer has several spellings.
+        if (keys.has(key)) throw invalidValue(`${itemPath}: the key is repeated`);
+        keys.add(key);
         const build = (): Message =>
           Message.of(type, { key, value: this.#value(map.value.type, item, itemPath) });
         message.add(field, this.#nested(build));

@@ -2,6 +2,7 @@
 import { SampleWalk } from '../../sample.ts';
 import type { OneofNode } from '../syntax/ast.ts';
 import { type Field, type FieldType, type MessageType, mapFields } from '../types.ts';
+import { jsonKeyOf } from './json-keys.ts';
 import { type JsonForm, jsonFormOf } from './well-known.ts';
 
 const WELL_KNOWN_SAMPLES: Readonly<Record<Exclude<JsonForm, 'unwrapped'>, string>> = {
@@ -34,7 +35,7 @@ function messageSample(type: MessageType, walk: SampleWalk<FieldType>): string {
   for (const field of type.fields.values()) {
     if (oneofs.has(field.oneof) || !(field.isRequired || walk.wants(field.type))) continue;
     if (field.oneof !== null) oneofs.add(field.oneof);
-    members.push(`${JSON.stringify(field.jsonName)}:${fieldSample(field, walk)}`);
+    members.push(`${JSON.stringify(jsonKeyOf(type, field))}:${fieldSample(field, walk)}`);
   }
   return `{${members.join(',')}}`;
 }

@@ -3,6 +3,7 @@ import { invalidValue, MAX_SCHEMA_DEPTH, UNKNOWN_FIELDS, type ValueOptions } fro
 import type { Pool } from '../pool.ts';
 import { defaultJsonName } from '../syntax/ast.ts';
 import { type Field, type FieldType, type MessageType, mapFields } from '../types.ts';
+import { jsonKeyOf } from './json-keys.ts';
 import { floatText, Message, type Value, zeroValue } from './message.ts';
 import { formatDuration, formatTimestamp } from './time.ts';
 import { type JsonForm, jsonFormOf, typeNameInUrl } from './well-known.ts';
@@ -50,13 +51,11 @@ class JsonPrinter {
     if (special !== null) json = typeMember === undefined ? special : `{${typeMember},"value":${special}}`;
     else {
       const entries = this.#isLogical ? entriesWithDefaults(message) : message.entries();
-      const { fields, fieldsByJsonName } = message.type;
-      const hasConflicts = fieldsByJsonName.size < fields.size;
-      let members = join(entries, ([field, values]) => {
-        if (hasConflicts && (fieldsByJsonName.get(field.jsonName) ?? field) !== field)
-          this.#onLoss?.(`${field.fullName} has the JSON name of another field`);
-        return `${JSON.stringify(field.jsonName)}:${this.#field(field, values)}`;
-      });
+      let members = join(
+        entries,
+        ([field, values]) =>
+          `${JSON.stringify(jsonKeyOf(message.type, field))}:${this.#field(field, values)}`,
+      );
       const unknown = this.#decoder.unknownFields.get(message);
       if (this.#isLogical && unknown !== undefined) {
         const base64 = unknown.buffer.toString('base64', 0, unknown.length);
