@@ -174,7 +174,7 @@ test("8 bytes may be an int64 unless the schema is one of the topic's", async ()
     const showIn = (topic: string, options?: CodecOptions): Promise<string> =>
       show(codecOf(topic, { schemaContext: '.', ...options }), { key, value: key }, part);
     assert.equal(await showIn('users'), '{"id":8512}');
-    assert.match(await showIn('counts'), /^undecodable: .*either an int64/);
+    assert.match(await showIn('counts'), new RegExp(`^undecodable: .*either an int64.* --${part}-format `));
     assert.equal(await showIn('counts', { [`${part}Format`]: 'schema' }), '{"id":8512}');
   }
   const path = await produce('shared', {

@@ -79,8 +79,9 @@ export class SchemaDecoder {
     const isPlausibleKey = (candidate: Candidate): boolean =>
       (candidate.subjects.length === 0 || candidate.subjects.some((name) => !name.endsWith('-value'))) &&
       isDecoded(this.#decodeWith(candidate, part, frame));
-    const remedy = `set the ${part} format to int64 or schema`;
-    const doubt = `An 8-byte ${part} is either an int64 or data of a schema; ${remedy}`;
+    const doubt =
+      `An 8-byte ${part} is either an int64 or data of schema ${frame.tag}, which is not one of the topic's; ` +
+      `set --${part}-format (${part}Format in the HTTP API) to schema or int64`;
     if (part === 'value' || candidates.some(isPlausibleKey))
       return isDecoded(outcome) ? undecodable(doubt) : outcome;
     // A schema that cannot be loaded might fit.
