@@ -299,15 +299,23 @@ function toTopicRecords(
   const endOffset = ranges.find((range) => range.partition === partition)?.endOffset ?? 0;
   return records
     .filter(({ offset }) => offset < endOffset)
-    .map(({ offset, timestampMs, key, value, headers }) => ({
-      topic,
-      partition,
-      offset,
-      timestamp: timestampMs,
-      key,
-      value,
-      headers,
-    }));
+    .map(({ offset, timestampMs, exactTimestampMs, key, value, headers }) => {
+      const record = { topic, partition, offset, timestamp: timestampMs, key, value, headers };
+      return exactTimestampMs === undefined ? record : withExactTimestamp(record, exactTimestampMs);
+    });
+}
+
+/** Only reading `timestamp` fails, so that such a record does not make its topic unreadable. */
+function withExactTimestamp(record: TopicRecord, exactTimestamp: bigint): TopicRecord {
+  const { topic, partition, offset } = record;
+  return {
+    ...record,
+    exactTimestamp,
+    get timestamp(): number {
+      const subject = `the timestamp ${exactTimestamp} at offset ${offset} of ${topic}-${partition}`;
+      throw new BrokerError('RECORD_INVALID', `${subject} exceeds 2^53 ms, so a number would round it`);
+    },
+  };
 }
 
 function unknownTopicOrPartitionError(message: string): BrokerError {

@@ -45,8 +45,13 @@ export interface TopicRecord {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-  /** Milliseconds since the Unix epoch. */
+  /**
+   * Milliseconds since the Unix epoch. If a number cannot hold it exactly, reading this property throws
+   * `BrokerError` `RECORD_INVALID`.
+   */
   readonly timestamp: number;
+  /** Present only for a timestamp of 2^53 or more, such as one that a producer wrote in nanoseconds. */
+  readonly exactTimestamp?: bigint;
   readonly key: Buffer | null;
   /** Null for a tombstone. */
   readonly value: Buffer | null;

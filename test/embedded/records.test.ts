@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
+import { encodeRecord } from '../../src/cli/fixture/json-records.ts';
 import { Broker, type BrokerError, type Producible, type StartOptions } from '../../src/index.ts';
 
 let broker: Broker;
@@ -120,6 +121,22 @@ test('compressed records from another client can be read', async () => {
     records.map(({ value }) => ({ value: String(value) })),
     messages,
   );
+});
+
+test('a timestamp that a number cannot hold is never rounded', async () => {
+  await broker.createTopic('nanos', {
+    partitions: 1,
+    configs: { 'message.timestamp.after.max.ms': String(2n ** 63n - 1n) },
+  });
+  const producer = new Kafka({ brokers: [broker.bootstrapServers], logLevel: logLevel.NOTHING }).producer();
+  await producer.connect();
+  await producer.send({ topic: 'nanos', messages: [{ value: 'a', timestamp: String(2n ** 60n) }] });
+  await producer.disconnect();
+  const [record] = await broker.records('nanos');
+  assert.deepEqual([String(record?.value), record?.exactTimestamp], ['a', 2n ** 60n]);
+  const error = { code: 'RECORD_INVALID', message: /1152921504606846976 at offset 0 of nanos-0/ };
+  assert.throws(() => record?.timestamp, error);
+  assert.throws(() => record && encodeRecord(record), error);
 });
 
 test('an object or array value is serialized as JSON', async () => {
