@@ -51,6 +51,8 @@ export interface ExternalRegistryConfig {
   readonly userInfo: string | null;
   /** Whether to send each caller's own password or token instead of `userInfo`. */
   readonly inheritsCredentials: boolean;
+  /** PEM certificates to trust in place of Node's defaults. */
+  readonly ca?: readonly string[] | undefined;
 }
 
 export interface GatewayConfig {

@@ -122,17 +122,17 @@ function localRegistryClient(registry: RegistryService, { caller }: Identity): R
 }
 
 function externalRegistryClients(
-  { url, userInfo, inheritsCredentials }: ExternalRegistryConfig,
+  { url, userInfo, inheritsCredentials, ca }: ExternalRegistryConfig,
   lifetime: Lifetime,
 ): (identity: Identity) => RegistryClient {
   const authorization = userInfo === null ? undefined : basicAuthorization(userInfo);
-  const shared = httpRegistryTransport({ url, authorization });
+  const shared = httpRegistryTransport({ url, authorization, ca });
   if (inheritsCredentials) {
     // Credentials in the URL would apply to every user who signed in with a certificate.
     const bareUrl = Object.assign(new URL(url), { username: '', password: '' }).href;
     return ({ credentials }) =>
       new RegistryClient(
-        httpRegistryTransport({ url: bareUrl, authorization: formatAuthorization(credentials) }),
+        httpRegistryTransport({ url: bareUrl, authorization: formatAuthorization(credentials), ca }),
       );
   }
   const acls = new RegistryAccessControl(lifetime);

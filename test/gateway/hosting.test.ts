@@ -5,9 +5,11 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { consoleGatewayConfig } from '../../src/cli/console/gateway-config.ts';
 import { Broker } from '../../src/index.ts';
 import { sendHttpRequest } from '../../src/io/node/http-client.ts';
-import { jsonClient } from '../harness/gateway/in-process.ts';
+import { createCa } from '../../src/io/node/tls/certificate-generator.ts';
+import { jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
 import {
   isRunning,
   NEEDS_PROC,
@@ -141,6 +143,50 @@ test('with a keystore both servers use HTTPS, and a port in use fails startup', 
     code: 'LISTEN_FAILED',
     message: `Cannot serve the console on 127.0.0.1:${port}: the port is in use; choose another one`,
   });
+});
+
+test("a console trusts the CA of an external registry through its own setting or the cluster's", async (t) => {
+  const directory = temporaryDirectory('gateway');
+  t.after(directory.remove);
+  const file = (name: string, content: string): string => {
+    writeFileSync(join(directory.path, name), content);
+    return join(directory.path, name);
+  };
+  const { key, certificate } = certificateFor('registry');
+  const settings = { 'odradek.gateway.ssl.keystore.location': file('registry.pem', key + certificate) };
+  await using broker = await Broker.start({ schemaRegistry: true, settings });
+  const statusWith = async (...property: string[]): Promise<number> => {
+    const { externalRegistry } = consoleGatewayConfig({
+      bootstrapServer: [broker.bootstrapServers],
+      schemaRegistryUrl: broker.schemaRegistryUrl,
+      property,
+      timeout: '30s',
+      host: '127.0.0.1',
+      port: '0',
+      pathPrefix: '',
+      schemaRegistryTopic: '_schemas',
+    });
+    const gateway = await startTestGateway({
+      bootstrap: broker.bootstrapServers,
+      overrides: { externalRegistry },
+    });
+    t.after(() => gateway.close());
+    return (await gateway.api('GET', '/schemas/subjects')).status;
+  };
+  const [ca, other] = [
+    file('ca.crt', testCa.certificate),
+    file('other.crt', createCa('other', 1).certificate),
+  ];
+  assert.deepEqual(
+    [
+      await statusWith(),
+      await statusWith(`schema.registry.ssl.ca.location=${ca}`),
+      await statusWith(`schema.registry.ssl.ca.location=${ca}`, 'basic.auth.credentials.source=SASL_INHERIT'),
+      await statusWith(`ssl.truststore.location=${ca}`),
+      await statusWith(`ssl.truststore.location=${ca}`, `schema.registry.ssl.truststore.location=${other}`),
+    ],
+    [503, 200, 200, 200, 503],
+  );
 });
 
 test('invalid gateway settings fail startup', async () => {

@@ -9,6 +9,7 @@ import { providerSources } from '../../io/process/provider-sources.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import type { ClientProperties } from '../profile/client-properties.ts';
 import { resolveConnectionProperties } from '../profile/connection.ts';
+import { registryCa } from '../schemas/registry-trust.ts';
 import type { ConsoleFlags } from './flags.ts';
 
 const MAX_PORT = 65_535;
@@ -27,7 +28,8 @@ export function consoleGatewayConfig(flags: ConsoleFlags): GatewayConfig {
     throw new UsageError(`--path-prefix is not valid; allowed: ${pathPrefix.allowed}`);
   const { bootstrap, source } = resolveConnectionProperties(flags);
   const unresolved = source?.properties ?? new Map<string, string>();
-  const properties = resolveProperties(unresolved, providerSources());
+  const resolved = resolveProperties(unresolved, providerSources());
+  const properties = new Map(resolved);
   // The gateway resolves TLS settings itself, so that it follows a renewed secret.
   for (const [name] of rereadProperties(unresolved, providerSources()))
     if (name.startsWith('ssl.')) properties.set(name, unresolved.get(name) ?? '');
@@ -51,7 +53,7 @@ export function consoleGatewayConfig(flags: ConsoleFlags): GatewayConfig {
           readOnly,
         }
       : null,
-    externalRegistry: runsRegistry ? null : externalRegistry(flags, properties),
+    externalRegistry: runsRegistry ? null : externalRegistry(flags, resolved),
     keyStore: tlsKeystore === undefined ? null : keyStoreFile(tlsKeystore, password),
     allowedHosts: flags.allowedHosts?.split(',').map((name) => name.trim()) ?? [],
   };
@@ -64,5 +66,6 @@ function externalRegistry(flags: ConsoleFlags, properties: ClientProperties): Ex
     url,
     userInfo: properties.get('basic.auth.user.info') ?? null,
     inheritsCredentials: properties.get('basic.auth.credentials.source')?.trim() === 'SASL_INHERIT',
+    ca: registryCa(url, properties),
   };
 }

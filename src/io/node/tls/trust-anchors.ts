@@ -28,6 +28,11 @@ const MIN_RSA_BITS = 2048;
 const MIN_CURVE_BITS = 224;
 const DIGITAL_SIGNATURE_BIT = 0x80;
 
+/** Returns the PEM certificates that Node trusts unless a `ca` option replaces them. */
+export function defaultCaCertificates(): string[] {
+  return process.getBuiltinModule('node:tls').getCACertificates();
+}
+
 /** The certificates of a truststore. */
 export class TrustAnchors {
   readonly #certificates: readonly X509Certificate[];
