@@ -244,10 +244,9 @@ groups:
         annotations:
           summary: '{{ $labels.instance }}{{ with $labels.worker }} worker {{ . }}{{ end }} is close to its heap limit. Raise --max-old-space-size.'
       # A transaction marker at the end of a partition can leave a consumer with a permanent lag of 1.
-      # The group of a replay only stores its position.
       - alert: OdradekConsumerStalled
         expr: |
-          max by (job, consumergroup, topic) (odradek_consumer_group_max_lag_records{consumergroup!~"odradek-replay-.*"}) > 1
+          max by (job, consumergroup, topic) (odradek_consumer_group_max_lag_records) > 1
           and
           max by (job, consumergroup, topic) (changes(odradek_consumer_group_committed_offsets[5m])) == 0
         for: 5m
@@ -255,7 +254,7 @@ groups:
         annotations:
           summary: 'Group {{ $labels.consumergroup }} has stopped consuming {{ $labels.topic }}.'
       - alert: OdradekConsumerFallingBehind
-        expr: max by (job, consumergroup, topic) (odradek_consumer_group_backlog_seconds{consumergroup!~"odradek-replay-.*"}) > 900
+        expr: max by (job, consumergroup, topic) (odradek_consumer_group_backlog_seconds) > 900
         for: 10m
         labels: { severity: warning }
         annotations:

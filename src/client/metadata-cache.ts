@@ -1,3 +1,4 @@
+import { REPLAY_TOPIC } from '../base/replay-topic.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { sameList } from '../base/same-list.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
@@ -35,9 +36,9 @@ export interface TopicInfo {
   readonly partitions: readonly PartitionInfo[];
 }
 
-/** Brokers do not flag the metadata topic of tiered storage as internal, because they use it as clients. */
-export function holdsBrokerState({ name, isInternal }: MetadataResponse['topics'][number]): boolean {
-  return isInternal || name === REMOTE_METADATA_TOPIC;
+/** Brokers flag only the topics that clients cannot write to, which leaves out tiered storage and replays. */
+export function holdsInternalState({ name, isInternal }: MetadataResponse['topics'][number]): boolean {
+  return isInternal || name === REMOTE_METADATA_TOPIC || name === REPLAY_TOPIC;
 }
 
 type ClusterNodes = Pick<MetadataResponse, 'clusterId' | 'controllerId'> & {
@@ -79,7 +80,7 @@ export class MetadataCache {
       );
       partitions.sort((a, b) => a.partition - b.partition);
       const { name, topicId, errorCode } = topic;
-      const isInternal = holdsBrokerState(topic);
+      const isInternal = holdsInternalState(topic);
       if (topicId !== ZERO_UUID) this.#namesById.set(topicId, name);
       this.#topics.set(name, { name, topicId, errorCode, isInternal, partitions });
     }

@@ -29,7 +29,6 @@ const broker = await Broker.start({
   topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified', 'forced'],
   settings: {
     'odradek.schema.registry.topic': 'registry',
-    'offsets.topic.num.partitions': 1,
     'transaction.state.log.num.partitions': 1,
   },
 });
@@ -96,8 +95,8 @@ for (const kind of ['copy', 'dead-letters', 'import'] as const) {
     const command = `${kind} ${kind === 'import' ? path : `${source} --since 1h`} --to ${to} --yes`;
     for (let round = 0; round < rounds(9); round++) {
       // The process dies while one of its requests is on the way, and the broker may apply that later.
-      const api = (['Produce', 'EndTxn', 'TxnOffsetCommit'] as const)[round % 3] ?? assert.fail();
-      broker.failNext(api, { delayMs: 1, times: 1 + random.below(3) });
+      const api = (['Produce', 'EndTxn'] as const)[round % 2] ?? assert.fail();
+      broker.failNext(api, { delayMs: 1, times: 1 + random.below(api === 'Produce' ? 8 : 3) });
       const held = broker.failNext(api, { delayMs: 1 + random.below(500) });
       const args = argumentsOf(`${command} --rate 100`);
       const child = spawn(process.execPath, args, { env, signal: t.signal, stdio: 'ignore' });
@@ -171,7 +170,7 @@ test('a dry run writes nothing, and a skipped dead letter makes the exit code 1'
     /^1 record .* to write/m,
   );
   const { stdout } = await replay('dead-letters orders-dlt --yes --json', 1);
-  assert.partialDeepStrictEqual(JSON.parse(stdout), { outcome: 'complete', written: 1, skipped: 1 });
+  assert.partialDeepStrictEqual(JSON.parse(stdout), { outcome: 'incomplete', written: 1, skipped: 1 });
   assert.deepEqual(await valuesIn('orders'), ['a']);
 });
 
@@ -183,7 +182,7 @@ test('a copy fails if an open transaction hides committed records, and its repet
   await fixture.write('held', [{ value: 'aborted' }], producer);
   await fixture.write('held', [{ value: 'after' }]);
   const command = 'copy held --to held-copy --yes';
-  assert.match((await replay(command, 1)).stderr, /open transaction hides the end of held.*repeat/);
+  assert.match((await replay(command, 1)).stdout, /open transaction hides the end of the source. Repeat/);
   await producer.abort();
   await replay(command);
   assert.deepEqual(await valuesIn('held-copy'), ['before', 'after']);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { after, test } from 'node:test';
+import { REPLAY_TOPIC } from '../../src/base/replay-topic.ts';
 import { alterConfigs, ConfigOperation, ResourceType } from '../../src/client/admin/configs.ts';
 import {
   ReplayEvent,
@@ -11,13 +12,12 @@ import {
 } from '../../src/gateway/api/replay/model.ts';
 import { Broker } from '../../src/index.ts';
 import { textHeaders } from '../harness/dead-letters.ts';
-import { GroupMembers } from '../harness/gateway/group-members.ts';
 import { RecordsFixture, WAIT } from '../harness/gateway/records.ts';
 import { numbers, problemsOf, replayCalls } from '../harness/gateway/replays.ts';
 import { eventually } from '../harness/wait.ts';
 
 const broker = await Broker.start({
-  settings: { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 },
+  settings: { 'transaction.state.log.num.partitions': 1 },
 });
 const fixture = await RecordsFixture.start(broker.bootstrapServers, true);
 after(async () => {
@@ -104,7 +104,7 @@ test('resuming from an outdated progress event repeats nothing, and neither does
   assert.equal((await run(request)).written, 501);
 });
 
-test('a second run takes over, and counts what the first one skipped', async () => {
+test('a second run takes over, and reports what the first one skipped', async () => {
   await fixture.createTopic('raced', 1);
   await fixture.createTopic('raced-dlq', 1);
   const headers = textHeaders('__connect.errors.', { topic: 'raced', partition: 0 });
@@ -115,7 +115,7 @@ test('a second run takes over, and counts what the first one skipped', async () 
   const request = { deadLetters: { topic: 'raced-dlq' } };
   const previewed = await preview(request);
   const first = await startSlowly(request);
-  assert.partialDeepStrictEqual(await resume(request, previewed), { outcome: 'complete', skipped: 1 });
+  assert.partialDeepStrictEqual(await resume(request, previewed), { outcome: 'incomplete', skipped: 1 });
   assert.equal((await first.rest()).error?.code, 'REPLAY_FENCED');
   assert.deepEqual(await valuesIn('raced'), numbers(500));
 });
@@ -128,7 +128,7 @@ test('an unfinished replay keeps its relative time, and blocks a changed selecti
     range: { topic: 'changing', since: String(since), sinceAgeMs: 3_600_000 },
     to,
   });
-  const { groupId } = await (await startSlowly(lastHour(Date.now() - 3_600_000))).stop();
+  const { replayId } = await (await startSlowly(lastHour(Date.now() - 3_600_000))).stop();
   await fixture.api.fails(/^409 UNFINISHED_REPLAY.* 3600s ago.*again=true/, 'POST /replays', {
     range: { topic: 'changing' },
     to,
@@ -137,8 +137,7 @@ test('an unfinished replay keeps its relative time, and blocks a changed selecti
   await run(lastHour(Date.now() + 1));
   assert.deepEqual(await valuesIn(to), numbers(500));
 
-  const groups = new GroupMembers(broker.bootstrapServers);
-  await groups.commit(groupId ?? '', 'changing', [0]).finally(() => groups.close());
+  await fixture.write(REPLAY_TOPIC, [{ key: replayId, value: 'something else' }]);
   await fixture.api.fails(/^409 POSITION_MODIFIED/, 'POST /replays', lastHour(Date.now()));
 
   const file = (name: string, count: number) => ({
@@ -163,6 +162,11 @@ test('a finished replay blocks one that selects its records again, and is not re
   assert.equal((await preview(copy('by-time', { until: since }))).records, 0);
   for (const q of ['0', '2']) await run(copy('by-text', { q }));
   await refuses(copy('by-text', {}));
+  // A replay that has started does not follow its source into the records of another.
+  await fixture.write('widened', [{ value: '3' }]);
+  await run(copy('by-time', { offset: '3' }));
+  await refuses(copy('by-time', { since }));
+  assert.deepEqual(await valuesIn('by-time'), numbers(4));
 
   const file = { file: { base64: btoa('value\nseed') }, to: 'by-text' };
   await run(file);
@@ -171,17 +175,68 @@ test('a finished replay blocks one that selects its records again, and is not re
   assert.deepEqual(await valuesIn('by-text'), ['0', '2', 'seed', 'seed']);
 });
 
-test('a replay that found nothing reads everything again, and one with nothing new renews its position', async () => {
+test('a replay that found nothing reads everything again', async () => {
   await createWith('binary', ['\0\0\0\x05']);
   await fixture.createTopic('binary-copy', 1);
   const range = { topic: 'binary', filter: 'value == 5' };
   assert.equal((await run({ range, to: 'binary-copy' })).written, 0);
   const request = { range: { ...range, valueFormat: 'int32' }, to: 'binary-copy' } as const;
   assert.equal((await run(request)).written, 1);
-  const commit = broker.failNext('TxnOffsetCommit', { delayMs: 1 });
   assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0, writtenEarlier: 1 });
-  assert.equal(commit.struck, 1);
   assert.equal((await preview(request)).records, 0);
+});
+
+test('every run retries the records that could not be evaluated, until it is told to give up', async () => {
+  await createWith('formats', ['{"n":0}', '{"n":1}', 'x', '{"n":3}', 'y', '{"n":5}']);
+  await fixture.createTopic('formats-copy', 1);
+  const copy = (valueFormat: 'json' | 'text') => ({
+    range: { topic: 'formats', filter: 'value != null', valueFormat },
+    to: 'formats-copy',
+  });
+  for (const written of [4, 0]) {
+    const report = await run(copy('json'));
+    assert.partialDeepStrictEqual(report, { outcome: 'incomplete', written, omitted: [{ count: 2 }] });
+  }
+  assert.partialDeepStrictEqual(await run(copy('text')), { outcome: 'complete', written: 2 });
+  assert.deepEqual(await valuesIn('formats-copy'), ['{"n":0}', '{"n":1}', '{"n":3}', '{"n":5}', 'x', 'y']);
+
+  await fixture.write('formats', [{ value: 'z' }]);
+  assert.equal((await run({ ...copy('json'), force: true })).outcome, 'incomplete');
+  assert.partialDeepStrictEqual(await run(copy('text')), { outcome: 'complete', written: 0 });
+
+  await fixture.createTopic('formats-state', 1, { 'cleanup.policy': 'compact' });
+  const refused = await run({ ...copy('json'), to: 'formats-state' });
+  assert.partialDeepStrictEqual(refused, { written: 0, error: { code: 'RECORD_REJECTED' } });
+});
+
+test('a position outlasts all retention, and the open transaction of another replay does not hide it', async () => {
+  await createWith('kept', numbers(3));
+  await fixture.createTopic('kept-copy', 1);
+  const request = { range: { topic: 'kept', key: 'secret' }, to: 'kept-copy' };
+  await fixture.write('kept', [{ key: 'secret', value: 'a' }]);
+  const { replayId: key } = await run(request);
+  const killed = fixture.producer({ transactionalId: 'killed' });
+  await killed.begin();
+  await fixture.write(REPLAY_TOPIC, [{ key, value: null }], killed);
+  await fixture.write('kept', [{ key: 'secret', value: 'b' }]);
+  for (const written of [1, 0]) assert.equal((await run(request)).written, written);
+  await killed.abort();
+  assert.equal((await run(request)).written, 0);
+  assert.deepEqual(await valuesIn('kept-copy'), ['a', 'b']);
+
+  const [described] = await fixture.admin.describeTopicConfigs([REPLAY_TOPIC]);
+  assert.partialDeepStrictEqual(described?.configs, [{ name: 'cleanup.policy', value: 'compact' }]);
+  assert.doesNotMatch(
+    String((await broker.records(REPLAY_TOPIC)).map(({ value }) => value)),
+    /secret|kept|csv/,
+  );
+});
+
+test('a replay refuses a topic that would delete its position', async (t) => {
+  const other = await Broker.start({ topics: ['in', REPLAY_TOPIC] });
+  const gateway = await RecordsFixture.start(other.bootstrapServers);
+  t.after(() => gateway.close().then(() => other.close()));
+  await gateway.api.fails(/^409 POSITIONS_EXPIRE/, 'POST /replays', { range: { topic: 'in' }, to: 'in' });
 });
 
 test('nothing is copied to a compacted topic that would reject the older value of a key', async () => {
@@ -215,6 +270,8 @@ test('the next run retries the failed records, and finds out whether a lost comm
     [{ name: 'max.message.bytes', value: '5000', operation: ConfigOperation.SET }],
   );
   await eventually('the limit is raised', async () => (await preview(request)).failed === 0, WAIT);
+  // A run starts with a transaction that it aborts.
+  broker.failNext('EndTxn', { delayMs: 1 });
   broker.failNext('EndTxn', { disconnect: 'after' });
   broker.failNext('EndTxn', { error: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED' });
   assert.partialDeepStrictEqual(await run(request), { outcome: 'failed', written: 0, unknown: 2 });

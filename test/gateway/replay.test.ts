@@ -423,8 +423,8 @@ test('a replay names the permission that it lacks before it writes anything', as
     admin.close();
     await close();
   });
-  const grant = async (resourceType: number, operation: number): Promise<void> => {
-    const pattern = { resourceType, resourceName: 'odradek-replay-', patternType: AclPattern.PREFIXED };
+  const grant = async (resourceType: number, resourceName: string, operation: number): Promise<void> => {
+    const pattern = { resourceType, resourceName, patternType: AclPattern.PREFIXED };
     const entry = { principal: 'User:limited', host: '*', operation, permission: 'allow' } as const;
     assert.ifError((await createAcls(admin, [{ ...pattern, ...entry }]))[0]);
   };
@@ -432,11 +432,15 @@ test('a replay names the permission that it lacks before it writes anything', as
     api.ok(z.string(), 'POST /replays', { ...request, ...options });
   await api.fails(/^403 TRANSACTIONAL_ID_AUTHORIZATION_FAILED.*atLeastOnce=true/, 'POST /replays', request);
   assert.match(await lines({ atLeastOnce: true }), /"outcome":"complete"/);
-  await grant(AclResource.TRANSACTIONAL_ID, AclOperation.WRITE);
-  await api.fails(/^403 GROUP_AUTHORIZATION_FAILED.*atLeastOnce=true/, 'POST /replays', request);
-  await grant(AclResource.GROUP, AclOperation.DESCRIBE);
-  assert.match(await lines(), /GROUP_AUTHORIZATION_FAILED.*atLeastOnce=true/);
-  await grant(AclResource.GROUP, AclOperation.READ);
+  await grant(AclResource.TRANSACTIONAL_ID, 'odradek-replay-', AclOperation.WRITE);
+  for (const operation of [AclOperation.WRITE, AclOperation.CREATE, AclOperation.READ]) {
+    await api.fails(
+      /^403 TOPIC_AUTHORIZATION_FAILED.*__odradek_replays.*atLeastOnce=true/,
+      'POST /replays',
+      request,
+    );
+    await grant(AclResource.TOPIC, '__odradek_replays', operation);
+  }
   assert.match(await lines(), /"outcome":"complete"/);
   // The refused run appended nothing, not even to abort it.
   assert.deepEqual(

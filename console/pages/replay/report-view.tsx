@@ -48,16 +48,14 @@ interface ReportViewProps {
 export function ReportView({ reports, request }: ReportViewProps): VNode {
   const last = reports.at(-1) as RunReport;
   const isExact = storesPosition(request);
-  // With a stored position, a run settles the unknown records of earlier ones and counts what they skipped.
+  // With a stored position, a run settles the unknown records of earlier ones and retries what they skipped.
   const unsettled = isExact ? [last] : reports;
   const sum = (name: 'unknown' | 'skipped'): number =>
     unsettled.reduce((total, each) => total + each[name], 0);
-  const skipped = Math.max(sum('skipped'), ...reports.map((report) => report.skipped));
+  const skipped = sum('skipped');
   const ranges = reports.flatMap((report) => report.ranges);
-  const problems = reports.flatMap((report) =>
-    report.problems.filter(
-      ({ kind }) => report === last || kind === 'skipped' || (kind === 'unknown' && !isExact),
-    ),
+  const problems = unsettled.flatMap((report) =>
+    report.problems.filter(({ kind }) => report === last || kind !== 'failed'),
   );
   const wasInterrupted = unsettled.some(({ outcome }) => outcome === 'interrupted');
   const isUncertain = wasInterrupted || sum('unknown') > 0;
@@ -90,7 +88,9 @@ export function ReportView({ reports, request }: ReportViewProps): VNode {
       </Stats>
       <ProblemsView
         problems={problems}
-        omitted={reports.flatMap(({ omitted }) => omitted)}
+        omitted={reports.flatMap((report) =>
+          report.omitted.filter((omission) => unsettled.includes(report) || omission.reason === 'deleted'),
+        )}
         isFile={request?.file !== undefined}
       />
       {ranges.length > 0 && (
@@ -106,15 +106,15 @@ export function ReportView({ reports, request }: ReportViewProps): VNode {
 }
 
 function summarize(
-  { outcome, error, unknown, skipped, omitted }: RunReport,
+  { outcome, error, unknown }: RunReport,
   count: number,
   isUncertain: boolean,
   request: ReplayRequestInput | undefined,
 ): readonly ['success' | 'warning' | 'danger', string] {
   const written = formatCount(count, 'record');
   const cause = error?.message.replace(/\.?$/, '.') ?? '';
-  const isPartial = skipped > 0 || omitted.some(({ reason }) => reason !== 'missing-field');
-  if (outcome === 'complete') return [isUncertain || isPartial ? 'warning' : 'success', `Wrote ${written}.`];
+  if (outcome === 'complete') return [isUncertain ? 'warning' : 'success', `Wrote ${written}.`];
+  if (outcome === 'incomplete') return ['warning', `Wrote ${written}, and left others out.`];
   if (outcome === 'canceled') return ['warning', `Stopped after writing ${written}.`];
   if (outcome === 'failed' && unknown === 0) return ['danger', `Wrote only ${written}. ${cause}`];
   if (request?.record) return ['warning', `The record may have been written. ${cause}`];

@@ -13,7 +13,7 @@ import { toast } from '../../ui/toast.tsx';
 import { INTERRUPTED } from './use-preview.ts';
 
 /** `interrupted` is built from the last checkpoint, after which more records may have been written. */
-export interface RunReport extends Omit<ReplayReport, 'outcome' | 'warnings' | 'groupId'> {
+export interface RunReport extends Omit<ReplayReport, 'outcome' | 'warnings' | 'replayId'> {
   readonly outcome: ReplayReport['outcome'] | 'interrupted';
 }
 

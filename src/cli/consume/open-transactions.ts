@@ -1,20 +1,14 @@
-/** An open transaction hides everything after it, including the committed records of other producers. */
+/** Fails a read to the end if an open transaction hides that end. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { formatSomePartitions } from '../../client/format-partitions.ts';
-import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
 import type { TopicInfo } from '../../client/metadata-cache.ts';
-import { sleep } from '../../io/sleep.ts';
+import { awaitStableEnds } from '../../topic-data/scan/open-transactions.ts';
 import { TopicReader } from '../../topic-data/scan/topic-reader.ts';
 import type { Session } from '../session.ts';
 
-/** Long enough for the markers of a completed transaction, and for a stream processor's commit interval. */
-const MAX_WAIT_MS = 2000;
-
 /**
- * Waits until the records that the topics have now are stable. Unavailable partitions are left for the read
- * to report.
  * @param selected null for all partitions
  * @param remedy ends the error's message
  * @returns the error for a read to the end, if a transaction is still open
@@ -27,24 +21,11 @@ export async function awaitOpenTransactions(
 ): Promise<BrokerError | null> {
   const cluster = new Cluster(ports, clientOptions);
   const { signal } = new AbortController();
-  const deadlineMs = ports.clock.monotonicMs() + MAX_WAIT_MS;
   const findBlocked = async (info: TopicInfo): Promise<TopicPartition[]> => {
     const topic = info.name;
     const reader = new TopicReader(cluster, info, { topic, isolation: 'read_committed', retryMs: 0, signal });
     await reader.refresh();
-    const partitions = selected ?? info.partitions.map(({ partition }) => partition);
-    const ends = await reader.offsets(partitions, OffsetSpec.LATEST, IsolationLevel.READ_UNCOMMITTED);
-    let blocked = partitions.filter((partition) => typeof ends.get(partition) === 'number');
-    for (;;) {
-      const stable = await reader.offsets(blocked, OffsetSpec.LATEST);
-      blocked = blocked.filter((partition) => {
-        const offset = stable.get(partition);
-        return typeof offset === 'number' && offset < (ends.get(partition) as number);
-      });
-      if (blocked.length === 0 || ports.clock.monotonicMs() >= deadlineMs)
-        return blocked.map((partition) => ({ topic, partition }));
-      await sleep(ports.clock, cluster.retryBackoffMs);
-    }
+    return (await awaitStableEnds(reader, selected ?? [])).map((partition) => ({ topic, partition }));
   };
   try {
     const blocked = (await Promise.all(topics.map(findBlocked))).flat();

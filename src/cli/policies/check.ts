@@ -16,7 +16,7 @@ import {
 import type { TopicPolicy } from '../../config/policy/topic-policies.ts';
 import { topicConfigs } from '../../config/tables/topic.ts';
 import { isTopicConfig, type TopicConfigName } from '../../config/topic-config.ts';
-import { isBrokerOwnedTopic } from '../../metadata/topics/internal-topics.ts';
+import { hasFixedSettings } from '../../metadata/topics/internal-topics.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
 import { type Session, withSession } from '../session.ts';
@@ -37,7 +37,7 @@ export async function checkPolicies(names: readonly string[], flags: ConnectionF
       session.fail(new BrokerError('POLICY_INVALID', problem));
     const exempt = await registryTopics(session.admin, null, undefined);
     const topics = (await matchingTopics(session, policies)).filter(
-      ({ name }) => !isBrokerOwnedTopic(name) && !exempt.includes(name),
+      ({ name }) => !hasFixedSettings(name) && !exempt.includes(name),
     );
     const properties = new Set(
       policies.flatMap(({ rules }) => rules).flatMap(({ property }) => inputsOf(property)),
@@ -73,7 +73,7 @@ export async function matchingTopics(
   return visibleTopics(await admin.describeTopics(null), true).filter(({ name }) =>
     policies.some(
       ({ matches, protectsFromDeletion }) =>
-        matches(name) && (protectsFromDeletion || !isBrokerOwnedTopic(name)),
+        matches(name) && (protectsFromDeletion || !hasFixedSettings(name)),
     ),
   );
 }

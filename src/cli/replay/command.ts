@@ -68,7 +68,10 @@ function copyCommand(): Command {
     .description('Copy committed records, up to the current end of each partition.')
     .argument('<topic>', 'source topic')
     .requiredOption('--to <topic>', 'destination topic')
-    .option('--force', 'copy to a compacted topic although it rejects some records');
+    .option(
+      '--force',
+      'never retry skipped records, and copy to a compacted topic although some records are left out',
+    );
   return withRangeOptions(command).action(copy);
 }
 
@@ -93,7 +96,8 @@ function deadLettersCommand(): Command {
         'source. They also stay in the dead-letter topic.',
     )
     .argument('<topic>', 'dead-letter topic')
-    .option('--to <topic>', 'destination topic (default: the source of each record)');
+    .option('--to <topic>', 'destination topic (default: the source of each record)')
+    .option('--force', 'never retry the dead letters that this run skips');
   return withRangeOptions(command).action(replayDeadLetters);
 }
 

@@ -9,7 +9,6 @@ import type { ReplayChoices } from '../../topic-data/write/replay/options.ts';
 import type { ReplayProgress } from '../../topic-data/write/replay/preview.ts';
 import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
 import { type ConfirmationFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
-import { awaitOpenTransactions } from '../consume/open-transactions.ts';
 import { showProgress } from '../output/progress.ts';
 import { CODECS } from '../produce/produce.ts';
 import type { DecodingFlags } from '../schemas/codec-options.ts';
@@ -37,7 +36,6 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
   await withSession(flags, async (session) => {
     const codecOf = (topic: string): TopicCodec => onDemandCodec(topic, flags, session.ports.clock);
     const stop = new AbortController();
-    const hidden = await findHiddenEnd(session, job);
     const replay = await openReplay(job, options, { ...session, codecOf, stopSignal: stop.signal }).catch(
       throwAsUsageError,
     );
@@ -56,31 +54,18 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
         if (preview.records > 0 && !(await confirm(flags, `Write ${pluralize(preview.records, 'record')}`)))
           return;
       }
-      await runReplay(session, replay, stop, { isFile, hidden });
+      await runReplay(session, replay, stop, isFile);
     } finally {
       await replay.close();
     }
   });
 }
 
-/** A busy topic always has open transactions, so only one that outlasts a short wait is an error. */
-async function findHiddenEnd(session: Session, job: ReplayJob): Promise<BrokerError | null> {
-  // The transaction may be that of a killed run, and a repetition does not read further in its destination.
-  if (!('selection' in job) || job.to === job.topic) return null;
-  const topics = await session.admin.describeTopics([job.topic]);
-  return await awaitOpenTransactions(
-    session,
-    topics.filter(({ partitions }) => partitions.length > 0),
-    job.selection.partition ?? null,
-    'repeat the command once it has ended',
-  );
-}
-
 async function runReplay(
   session: Session,
   replay: Replay,
   stop: AbortController,
-  { isFile, hidden }: { readonly isFile: boolean; readonly hidden: BrokerError | null },
+  isFile: boolean,
 ): Promise<void> {
   let checkpoint: ReplayCheckpoint | null = null;
   const shutdown = new ShutdownSignal(() => {
@@ -95,8 +80,6 @@ async function runReplay(
     }
     printReport(session, event, isFile);
     if (event.outcome === 'canceled') await exitAfterOutput(shutdown.exitCode);
-    if (hidden !== null && event.omitted.some(({ reason }) => reason === 'open-transaction'))
-      session.fail(hidden);
   }
 }
 
@@ -109,14 +92,10 @@ function printProgress({ records, fractionRead }: ReplayProgress, verb: string):
 }
 
 function printReport(session: Session, report: ReplayReport, isFile: boolean): void {
-  const { error, failed, skipped, omitted } = report;
+  const { outcome, error, failed, skipped } = report;
   print(session, report, formatReport(report, isFile));
-  // A record without the filter's field simply does not match, and an open transaction is outside the range.
-  const isIncomplete = omitted.some(
-    ({ reason }) => reason !== 'missing-field' && reason !== 'open-transaction',
-  );
   if (error !== null) session.fail(new BrokerError(error.code, error.message));
-  else if (failed + skipped > 0 || isIncomplete)
+  else if (failed + skipped > 0 || outcome === 'incomplete')
     session.fail(new BrokerError('REPLAY_INCOMPLETE', 'some records were not written'));
 }
 

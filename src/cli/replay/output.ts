@@ -50,14 +50,16 @@ export function formatPreview(preview: ReplayPreview<Sample>, isFile: boolean): 
 }
 
 export function formatReport(report: ReplayReport, isFile: boolean): string[] {
-  const { outcome, written, failed, unknown, skipped, ranges, groupId } = report;
+  const { outcome, written, failed, unknown, skipped, omitted, ranges, replayId } = report;
   const summary = [
     `${outcome === 'canceled' ? 'Canceled after writing' : 'Wrote'} ${pluralize(written, 'record')}${formatCounts({ failed, unknown, skipped })}.`,
   ];
   if (unknown > 0)
     summary.push(
-      `Unknown records may have been written${groupId === null ? ' and are not retried; check the destination' : '; the next run finds out'}.`,
+      `Unknown records may have been written${replayId === null ? ' and are not retried; check the destination' : '; the next run finds out'}.`,
     );
+  if (replayId !== null && omitted.some(({ reason }) => reason === 'open-transaction'))
+    summary.push('An open transaction hides the end of the source. Repeat the command once it has ended.');
   return joinSections([
     formatRanges(ranges),
     formatUnwritten(report, isFile),
@@ -66,28 +68,28 @@ export function formatReport(report: ReplayReport, isFile: boolean): string[] {
 }
 
 export function formatCheckpoint(checkpoint: ReplayCheckpoint): string[] {
-  const { records, failed, skipped, ranges, omitted, cursor, groupId } = checkpoint;
+  const { records, failed, skipped, ranges, omitted, cursor, replayId } = checkpoint;
   const summary = [
     `Exited after writing at least ${pluralize(records, 'record')}${formatCounts({ failed, skipped })}.`,
     ...formatRemedy(checkpoint),
   ];
-  if (cursor !== null && groupId === null)
+  if (cursor !== null && replayId === null)
     summary.push('That may duplicate the records that were in flight.');
   return joinSections([formatRanges(ranges), formatUnwritten({ problems: [], omitted }, false), summary]);
 }
 
-function formatEarlier({ writtenEarlier, groupId }: ReplayPreview<Sample>): string[] {
+function formatEarlier({ writtenEarlier }: ReplayPreview<Sample>): string[] {
   if (writtenEarlier === 0) return [];
   return [
-    `This replay has already written ${pluralize(writtenEarlier, 'record')}, which it leaves out (group ${groupId}).`,
+    `This replay has already written ${pluralize(writtenEarlier, 'record')}, which it leaves out.`,
     'Once it has finished, --again writes them a second time.',
   ];
 }
 
-function formatRemedy({ cursor, groupId }: Pick<ReplayReport, 'cursor' | 'groupId'>): string[] {
+function formatRemedy({ cursor, replayId }: Pick<ReplayReport, 'cursor' | 'replayId'>): string[] {
   if (cursor === null) return [];
   return [
-    `To write the remaining records, repeat the command${groupId === null ? ` with --resume ${cursor}` : '.'}`,
+    `To write the remaining records, repeat the command${replayId === null ? ` with --resume ${cursor}` : '.'}`,
   ];
 }
 

@@ -13,11 +13,11 @@ import { responseError, ClientError, UnknownOutcomeError } from '../client-error
 import { type ClientOptions, type ClientPorts, Cluster } from '../cluster.ts';
 import type { TopicInfo } from '../metadata-cache.ts';
 import { PartitionQueue, type QueueLimits } from './partition-queue.ts';
-import type { GroupMetadata } from '../consumer/group-member.ts';
+import type { GroupMetadata, OffsetToCommit } from '../consumer/group-member.ts';
 import { partitionForKey, StickyPartitioner } from './partitioner.ts';
 import { ProducerIdentity } from './producer-identity.ts';
 import { type Batch, ProducerSender, type Queue } from './producer-sender.ts';
-import { type TransactionalOffset, TransactionManager } from './transaction-manager.ts';
+import { TransactionManager } from './transaction-manager.ts';
 
 export interface ProducerOptions extends ClientOptions {
   /** -1 (default) waits for all in-sync replicas, 1 for the leader only, and 0 for no acknowledgment. */
@@ -255,7 +255,7 @@ export class Producer {
    * @param group `GroupMember.metadata`. The commit is rejected if that generation has ended.
    * @throws ClientError
    */
-  async sendOffsets(offsets: readonly TransactionalOffset[], group: GroupMetadata): Promise<void> {
+  async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
     await this.#requireTransactionManager().sendOffsets(offsets, group);
   }
 

@@ -40,11 +40,6 @@ export interface TransactionSettings {
   readonly timeoutMs: number;
 }
 
-export interface TransactionalOffset extends OffsetToCommit {
-  /** At most `offset.metadata.max.bytes` long. */
-  readonly metadata?: string;
-}
-
 /** The transaction manager's callbacks into the producer. */
 export interface TransactionCallbacks {
   /** Called when batches have become sendable or must be dropped. */
@@ -173,7 +168,7 @@ export class TransactionManager {
    * Commits a group's offsets as part of the transaction.
    * @throws ClientError
    */
-  async sendOffsets(offsets: readonly TransactionalOffset[], group: GroupMetadata): Promise<void> {
+  async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
     const { rejection } = this;
     if (rejection !== null) throw rejection;
     if (offsets.length > 0) await this.#trackRequest(this.#sendOffsets(offsets, group));
@@ -346,18 +341,18 @@ export class TransactionManager {
     }
   }
 
-  async #sendOffsets(offsets: readonly TransactionalOffset[], group: GroupMetadata): Promise<void> {
+  async #sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
     const { groupId, generationId = -1, memberId = '', groupInstanceId = null } = group;
     const { transactionalId } = this;
     const { producerId, producerEpoch } = this.#identity;
     const producer = { transactionalId, producerId, producerEpoch, groupId };
     const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, partitions]) => ({
       name,
-      partitions: partitions.map(({ partition, offset, leaderEpoch = -1, metadata = '' }) => ({
+      partitions: partitions.map(({ partition, offset, leaderEpoch = -1 }) => ({
         partitionIndex: partition,
         committedOffset: offset,
         committedLeaderEpoch: leaderEpoch,
-        committedMetadata: metadata,
+        committedMetadata: '',
       })),
     }));
     this.#isPossiblyStarted = true;

@@ -22,7 +22,7 @@ import { topicConfigs } from '../../config/tables/topic.ts';
 import { isTopicConfig, topicConfigValue, type TopicOverrides } from '../../config/topic-config.ts';
 import type { ConfigAlteration } from '../../metadata/configs/config-alterations.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
-import { isBrokerOwnedTopic } from '../../metadata/topics/internal-topics.ts';
+import { hasFixedSettings } from '../../metadata/topics/internal-topics.ts';
 import type { ConfigContext } from './config-context.ts';
 import { type ApiError, apiError } from '../controller-request.ts';
 import { type Assignment, targetReplicas } from '../partitions/reassignment.ts';
@@ -239,7 +239,7 @@ function rulesFor(
   topic: string,
   policies: readonly TopicPolicy[] = policiesOf(context),
 ): PolicyRule[] {
-  if (isBrokerOwnedTopic(topic) || context.configRules.isSchemasTopic(topic)) return [];
+  if (hasFixedSettings(topic) || context.configRules.isSchemasTopic(topic)) return [];
   return policies.filter(({ matches }) => matches(topic)).flatMap(({ rules }) => rules);
 }
 

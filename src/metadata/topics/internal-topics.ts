@@ -1,3 +1,5 @@
+import { REPLAY_TOPIC } from '../../base/replay-topic.ts';
+
 /** Stores group metadata and committed offsets. */
 export const GROUP_METADATA_TOPIC = '__consumer_offsets';
 /** Stores the state of each transactional id. */
@@ -25,4 +27,9 @@ export const REMOTE_LOG_METADATA_TOPIC = '__remote_log_metadata';
 /** Whether brokers create the topic, with settings that they depend on. */
 export function isBrokerOwnedTopic(name: string): boolean {
   return isInternalTopic(name) || name === REMOTE_LOG_METADATA_TOPIC;
+}
+
+/** Whether the topic's settings are the product's, so that neither defaults nor policies apply to it. */
+export function hasFixedSettings(name: string): boolean {
+  return isBrokerOwnedTopic(name) || name === REPLAY_TOPIC;
 }

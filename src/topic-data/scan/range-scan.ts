@@ -10,7 +10,7 @@ import { Pacer } from '../pacer.ts';
 import { BatchScanner } from './batch-scanner.ts';
 import { encodeCursor } from './cursor.ts';
 import type { LogRecord } from './log-record.ts';
-import { Omissions } from './omissions.ts';
+import { isFailure, type Omission, Omissions } from './omissions.ts';
 import { MAX_QUEUED_BYTES, PartitionScan, type ScanState } from './partition-scan.ts';
 import { findPartitionTimes } from './partition-time.ts';
 import type { ReadPlan } from './read-plan.ts';
@@ -32,6 +32,8 @@ export interface ScanOptions {
   readonly maxScannedBytes?: number;
   /** Reads one partition after the other, which fetches less if there are many with large batches. */
   readonly isByPartition?: boolean;
+  /** Gets the records that the filter cannot evaluate, which are then not counted in `omissions`. */
+  readonly onFailure?: (omission: Omission) => void;
 }
 
 /** `maxQueuedBytes` for a read that returns few records, many of which run concurrently. */
@@ -54,6 +56,7 @@ export class RangeScan {
   readonly #state: ScanState;
   readonly #isByPartition: boolean;
   readonly #maxScannedBytes: number;
+  readonly #onFailure: ScanOptions['onFailure'];
   readonly #partitions = new Map<number, PartitionScan>();
   /** The unfinished partitions. The next in the merge is last. */
   readonly #pending: PartitionScan[];
@@ -65,6 +68,7 @@ export class RangeScan {
     this.#plan = plan;
     this.#isByPartition = options.isByPartition ?? false;
     this.#maxScannedBytes = options.maxScannedBytes ?? Number.POSITIVE_INFINITY;
+    this.#onFailure = options.onFailure;
     this.errors = new Map(plan.errors);
     for (const omission of plan.omissions) this.omissions.add(omission);
     const { readsBackward: isBackward, positions, floors, epochs } = plan.cursor;
@@ -165,7 +169,14 @@ export class RangeScan {
         const { offset, outcome } = next.take();
         this.#reinsertLast();
         if ('bytes' in outcome) yield outcome;
-        else this.omissions.addRecord(next.partition, offset, outcome);
+        else
+          this.#omit({
+            reason: outcome.reason,
+            count: 1,
+            partition: next.partition,
+            offset,
+            message: outcome.message,
+          });
         if (pacer.isDue) await pacer.pause();
       } else if (next.needsFetch) {
         yield* this.#readRound();
@@ -175,6 +186,11 @@ export class RangeScan {
         pending.pop();
       }
     }
+  }
+
+  #omit(omission: Omission): void {
+    if (this.#onFailure !== undefined && isFailure(omission)) this.#onFailure(omission);
+    else this.omissions.add(omission);
   }
 
   get #remainingOffsets(): number {

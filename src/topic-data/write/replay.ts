@@ -71,7 +71,7 @@ export async function openReplay(
   const { position } = source;
   const producer = new Producer(ports, {
     ...clientOptions,
-    ...(position && { transactionalId: position.groupId }),
+    ...(position && { transactionalId: position.id }),
     compression,
     deliveryTimeoutMs: timeoutMs,
     allowAutoCreateTopics: false,
@@ -90,6 +90,7 @@ export async function openReplay(
     run() {
       run = new ReplayRun({
         source,
+        choices: options,
         destinations,
         writer,
         clock,
@@ -114,7 +115,7 @@ function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayCli
     options,
     ports,
     destinations: new Destinations(cluster, admin, options.compression !== 0, clients.registryTopic),
-    positions: new Positions({ cluster, secrets: ports.secrets, timeoutMs }, options),
+    positions: new Positions({ cluster, admin, timeoutMs, signal }, ports.secrets, options),
     signal,
     place: (record, destination, defaults) =>
       placeRecord(
@@ -147,6 +148,6 @@ async function openSource(job: ReplayJob, context: SourceContext): Promise<Repla
     job.kind === 'file'
       ? await openFile(job, context)
       : await (job.kind === 'range' ? openCopy(job, context) : openDeadLetters(job, context));
-  await context.positions.requireNoRepetition(source);
+  context.positions.requireNoRepetition(source);
   return source;
 }

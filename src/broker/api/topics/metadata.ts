@@ -22,7 +22,7 @@ import { canCreateTopic } from '../../../server/api/admin/create-topics.ts';
 import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
-import { isBrokerOwnedTopic, isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
+import { hasFixedSettings, isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { encodeInSteps, MAX_PARTITIONS_PER_STEP } from './metadata-encoding.ts';
@@ -136,7 +136,7 @@ class MetadataCall {
       if (name === null || topicId !== ZERO_UUID || metadataCache.image.topics.byName(name) !== undefined)
         continue;
       // Other internal topics are never auto-created by a Metadata request.
-      const isOtherInternalTopic = isBrokerOwnedTopic(name) && name !== this.#offsetsTopic.name;
+      const isOtherInternalTopic = hasFixedSettings(name) && name !== this.#offsetsTopic.name;
       if (!isValidTopicName(name) || isOtherInternalTopic || !this.#canDescribe(name)) continue;
       if (canCreateTopic(authorizer, this.#context, name)) missing.add(name);
       else this.#creationErrors.set(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);

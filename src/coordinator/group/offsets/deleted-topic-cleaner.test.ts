@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../../base/errors.ts';
-import { DEAD_LETTER_GROUP_PREFIX, MIN_DEAD_LETTER_RETENTION_MS } from '../../../base/replay-groups.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import { GroupHarness } from '../testing/group-harness.ts';
 import { metadataOf, topicIdOf } from '../testing/metadata-fixtures.ts';
@@ -110,16 +109,6 @@ test('offsets and their groups expire even if the tombstones exceed one batch', 
   assert.equal(groups.size, 0);
   harness.restart();
   assert.equal(harness.shard.coordinator.state.groups.size, 0);
-});
-
-test('the position of a dead-letter replay outlasts the retention of other offsets', () => {
-  const harness = harnessWithOffsets(0);
-  for (const groupId of ['g', `${DEAD_LETTER_GROUP_PREFIX}1`]) commit(harness, groupId, 'gone', [0]);
-  const { offsets } = harness.shard.coordinator.state;
-  harness.advance(8 * 86_400_000);
-  assert.deepEqual([offsets.size, offsets.get(KEY)], [1, undefined]);
-  harness.advance(MIN_DEAD_LETTER_RETENTION_MS);
-  assert.equal(offsets.size, 0);
 });
 
 test('an offset whose transaction commits during the cleanup is deleted', () => {

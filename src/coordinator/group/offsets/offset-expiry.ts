@@ -1,4 +1,3 @@
-import { DEAD_LETTER_GROUP_PREFIX, MIN_DEAD_LETTER_RETENTION_MS } from '../../../base/replay-groups.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
@@ -85,9 +84,6 @@ export class OffsetExpiry {
     const { context, config } = this.#state;
     if (offset.isMirrored === true && isMirroredOffsetRetained(this.#state, topic, offset)) return false;
     if (offset.expireTimestampMs >= 0) return context.wallMs >= offset.expireTimestampMs;
-    const minRetentionMs = group.groupId.startsWith(DEAD_LETTER_GROUP_PREFIX)
-      ? MIN_DEAD_LETTER_RETENTION_MS
-      : 0;
-    return context.wallMs - sinceMs >= Math.max(config.offsetsRetentionMs, minRetentionMs);
+    return context.wallMs - sinceMs >= config.offsetsRetentionMs;
   }
 }

@@ -109,7 +109,7 @@ export const ReplayRequest = z
       .optional()
       .describe(
         "Writes an edit that loses data, a file that does not use the destination's schema, or a copy to a " +
-          'compacted topic that rejects some records',
+          'compacted topic that would miss some records. Later runs do not retry what this one skips.',
       ),
     again: z.boolean().optional().describe('Writes the records although an earlier replay has'),
     atLeastOnce: z
@@ -146,7 +146,10 @@ const unwritten = {
 
 const position = {
   writtenEarlier: z.int().describe('Records that earlier runs have written, and that this one leaves out'),
-  groupId: z.string().nullable().describe('Holds the position. Null for one record, and with `atLeastOnce`.'),
+  replayId: z
+    .string()
+    .nullable()
+    .describe('The key of the position. Null for one record, and with `atLeastOnce`.'),
 };
 
 export const ReplayProgress = z.object({
@@ -191,13 +194,15 @@ export type WrittenRange = z.infer<typeof WrittenRange>;
 
 export const ReplayReport = z.object({
   type: z.literal('report'),
-  outcome: z.enum(['complete', 'canceled', 'failed']),
+  outcome: z
+    .enum(['complete', 'incomplete', 'canceled', 'failed'])
+    .describe('`incomplete` if the run reached its end, but skipped or omitted records'),
   error: Problem.nullable().describe('The error that stopped the run'),
   written: z.int(),
   unknown: z
     .int()
     .describe(
-      'Records that may have been written. With a `groupId`, the next run finds out; otherwise `cursor` excludes them.',
+      'Records that may have been written. With a `replayId`, the next run finds out; otherwise `cursor` excludes them.',
     ),
   ranges: z.array(WrittenRange),
   warnings: ReplayPreview.shape.warnings,
@@ -222,7 +227,7 @@ export const ReplayCheckpoint = ReplayReport.pick({
     ranges: z.array(WrittenRange).describe("One for each partition, which may span other producers' records"),
   })
   .describe(
-    'Replaces a lost report. Without a `groupId`, resuming from it repeats the records written after it.',
+    'Replaces a lost report. Without a `replayId`, resuming from it repeats the records written after it.',
   );
 export type ReplayCheckpoint = z.infer<typeof ReplayCheckpoint>;
 

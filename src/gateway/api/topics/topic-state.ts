@@ -17,7 +17,7 @@ import { topicMirrorOf, topicMirrorRequest } from '../../../client/admin/topic-m
 import { DESCRIBE_CONFIGS } from '../../../client/apis.ts';
 import { ClientError, responseError } from '../../../client/client-error.ts';
 import { OffsetSpec } from '../../../client/list-offsets.ts';
-import { holdsBrokerState } from '../../../client/metadata-cache.ts';
+import { holdsInternalState } from '../../../client/metadata-cache.ts';
 import type { TieredReplicasResponse } from '../../../protocol/extensions/tiered-replicas.ts';
 import type { MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import { kafkaError } from '../../http/api-error.ts';
@@ -221,7 +221,7 @@ function summarize(
   const isSizeKnown = partitions.every(({ sizeBytes }) => sizeBytes !== null);
   return {
     name,
-    isInternal: holdsBrokerState(topic),
+    isInternal: holdsInternalState(topic),
     partitionCount: partitions.length,
     replicationFactor: partitions.reduce(
       (max, { replicas, reassignment }) => Math.max(max, (reassignment?.target ?? replicas).length),

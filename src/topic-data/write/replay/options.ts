@@ -10,7 +10,7 @@ export interface ReplayChoices extends WritePolicy {
   readonly atLeastOnce?: boolean | undefined;
   /**
    * Imports data that does not use the destination's schema, resends an edit that loses data, or copies to a
-   * compacted topic that rejects some of the records.
+   * compacted topic that would miss some of the records. Later runs do not retry what this one skips.
    */
   readonly force?: boolean | undefined;
 }

@@ -35,8 +35,8 @@ export interface ReplayPreview<Sample> {
   readonly omitted: Omission[];
   /** Limits a run to the previewed ranges. */
   readonly cursor: string;
-  /** The group that holds the position. Null if the records are written without transactions. */
-  readonly groupId: string | null;
+  /** The key of the position. Null if the records are written without transactions. */
+  readonly replayId: string | null;
 }
 
 export type SampleRenderer<Sample> = (record: OutgoingRecord, source: SourcePosition) => Promise<Sample>;
@@ -63,7 +63,7 @@ export async function* previewReplay<Sample>(
     }
     if (item === null) continue;
     if ('skipReason' in item) {
-      skipped.add(item, item.skipReason);
+      if (item.isOmitted !== true) skipped.add(item, item.skipReason);
       continue;
     }
     const { record } = item;
@@ -91,6 +91,6 @@ export async function* previewReplay<Sample>(
     problems: [...failed.listed, ...skipped.listed],
     omitted: pass.omitted(),
     cursor: encodeReplayCursor(source, source.ranges),
-    groupId: source.position?.groupId ?? null,
+    replayId: source.position?.id ?? null,
   };
 }

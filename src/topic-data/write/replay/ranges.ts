@@ -19,21 +19,25 @@ export function subtractRanges(
   ranges: readonly SourceRange[],
   removed: readonly SourceRange[],
 ): SourceRange[] {
-  const gaps = Map.groupBy(joinRanges(removed), ({ partition }) => partition);
+  // Each partition's next gap is last.
+  const gapsByPartition = Map.groupBy(joinRanges(removed).reverse(), ({ partition }) => partition);
   const pieces: SourceRange[] = [];
-  for (const { partition, startOffset, endOffset } of ranges) {
+  for (const { partition, startOffset, endOffset } of joinRanges(ranges)) {
+    const gaps = gapsByPartition.get(partition) ?? [];
     let next = startOffset;
-    for (const gap of gaps.get(partition) ?? []) {
-      pieces.push({ partition, startOffset: next, endOffset: Math.min(gap.startOffset, endOffset) });
+    for (let gap = gaps.at(-1); gap !== undefined && gap.startOffset < endOffset; gap = gaps.at(-1)) {
+      pieces.push({ partition, startOffset: next, endOffset: gap.startOffset });
       next = Math.max(next, gap.endOffset);
+      if (gap.endOffset > endOffset) break;
+      gaps.pop();
     }
     pieces.push({ partition, startOffset: next, endOffset });
   }
   return joinRanges(pieces);
 }
 
-export function countOffsets(ranges: readonly SourceRange[]): number {
-  return ranges.reduce((sum, { startOffset, endOffset }) => sum + endOffset - startOffset, 0);
+export function intersectRanges(a: readonly SourceRange[], b: readonly SourceRange[]): SourceRange[] {
+  return subtractRanges(a, subtractRanges(a, b));
 }
 
 /** Returns one range for each partition that covers all of its ranges, with the other fields of its last. */

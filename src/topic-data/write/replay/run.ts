@@ -8,16 +8,17 @@ import { isOperationalError } from '../../../base/printable.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { sleep } from '../../../io/sleep.ts';
-import { isFailure, type Omission } from '../../scan/omissions.ts';
+import type { Omission } from '../../scan/omissions.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import { minBatchBytes } from '../destination.ts';
 import { encodeReplayCursor } from './cursor.ts';
 import type { Destinations } from './destinations.ts';
-import { MAX_FAILED_RANGES } from './limits.ts';
-import { unreportedSkips } from './positions.ts';
+import { MAX_FAILED_RANGES, MAX_SKIPPED_RANGES } from './limits.ts';
+import { nameFlag, type ReplayChoices } from './options.ts';
 import { PROGRESS_INTERVAL_MS, type ReplayProgress } from './preview.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
 import { rangeMatcher, subtractRanges } from './ranges.ts';
+import { SkippedRanges } from './skipped-ranges.ts';
 import type { ReplaySource, SourceItem, SourcePass, SourceRange } from './source.ts';
 import { type ReplayWarning, WarningCounts } from './warnings.ts';
 import type { PendingRecord, Writer } from './writers.ts';
@@ -28,8 +29,8 @@ const MAX_WINDOW_BYTES = 4 * 1024 * 1024;
 
 export interface ReplayReport {
   readonly type: 'report';
-  /** `complete` means that every record was either written or skipped. */
-  readonly outcome: 'complete' | 'canceled' | 'failed';
+  /** `incomplete` means that the run reached its end, but skipped or omitted records. */
+  readonly outcome: 'complete' | 'incomplete' | 'canceled' | 'failed';
   /** The error that stopped the run. */
   readonly error: { readonly code: string; readonly message: string } | null;
   readonly written: number;
@@ -45,16 +46,17 @@ export interface ReplayReport {
   readonly omitted: Omission[];
   /** Selects the failed and the unread records. Null if there are none. */
   readonly cursor: string | null;
-  /** The group that holds the position. Null if the records are written without transactions. */
-  readonly groupId: string | null;
+  /** The key of the position. Null if the records are written without transactions. */
+  readonly replayId: string | null;
 }
 
 /** Stands in for a report that is lost. Each of its ranges spans all writes to one partition. */
 export type ReplayCheckpoint = ReplayProgress &
-  Pick<ReplayReport, 'writtenEarlier' | 'failed' | 'skipped' | 'ranges' | 'omitted' | 'cursor' | 'groupId'>;
+  Pick<ReplayReport, 'writtenEarlier' | 'failed' | 'skipped' | 'ranges' | 'omitted' | 'cursor' | 'replayId'>;
 
 export interface RunOptions {
   readonly source: ReplaySource;
+  readonly choices: ReplayChoices;
   readonly destinations: Destinations;
   readonly writer: Writer;
   readonly clock: Clock;
@@ -67,6 +69,7 @@ export interface RunOptions {
 export class ReplayRun {
   readonly #options: RunOptions;
   readonly #skipped = new ProblemList('skipped');
+  readonly #skippedRanges = new SkippedRanges();
   readonly #warnings: WarningCounts;
   /** The part of the source that earlier runs have not written. */
   #ranges: readonly SourceRange[];
@@ -129,7 +132,7 @@ export class ReplayRun {
       const isFull = this.#window.length >= MAX_WINDOW_RECORDS || this.#windowBytes >= MAX_WINDOW_BYTES;
       const hasTooManyFailures = writer.failed.listed.length >= MAX_FAILED_RANGES;
       if (isFull || hasTooManyFailures || clock.monotonicMs() >= progressAtMs) {
-        await this.#writeWindow(pass, this.#unread());
+        await this.#writeWindow(this.#unread());
         yield this.#checkpoint(pass);
         progressAtMs = clock.monotonicMs() + PROGRESS_INTERVAL_MS;
       }
@@ -142,13 +145,14 @@ export class ReplayRun {
       if (this.#nextSendMs > nowMs) await sleep(clock, this.#nextSendMs - nowMs, stopSignal);
       await this.#collect(item);
     }
-    await this.#writeWindow(pass, []);
+    await this.#writeWindow([]);
   }
 
   async #collect(item: SourceItem): Promise<void> {
     const { destinations, writer, clock, recordsPerSecond } = this.#options;
     this.#positions.set(item.partition, item.offset + 1);
-    if ('skipReason' in item) return this.#skipped.add(item, item.skipReason);
+    if ('skipReason' in item) return this.#skip(item);
+    this.#skippedRanges.close(item.partition);
     const rejection = await destinations.rejectionOf(item.record);
     if (rejection !== null) return writer.failed.add(item, rejection);
     await this.#warnings.add(item.record, item.warnings);
@@ -159,12 +163,24 @@ export class ReplayRun {
     this.#nextSendMs = Math.max(this.#nextSendMs, earliestMs) + 1000 / recordsPerSecond;
   }
 
+  #skip(item: Extract<SourceItem, { skipReason: string }>): void {
+    const { source, choices } = this.#options;
+    if (item.isOmitted !== true) this.#skipped.add(item, item.skipReason);
+    if (source.position !== null && choices.force !== true) this.#skippedRanges.add(item);
+  }
+
   /** After a stop, the window is left to the next run. */
-  async #writeWindow(pass: SourcePass, unread: readonly SourceRange[]): Promise<void> {
-    const { writer, stopSignal } = this.#options;
+  async #writeWindow(unread: readonly SourceRange[]): Promise<void> {
+    const { writer, stopSignal, choices } = this.#options;
     if (stopSignal.aborted) return;
-    let skipped = this.#skipped.count + unreportedSkips(writer.earlier);
-    for (const omission of pass.omitted()) if (isFailure(omission)) skipped += omission.count;
+    const skipped = this.#skippedRanges.within(this.#ranges);
+    if (skipped.length > MAX_SKIPPED_RANGES)
+      throw new TopicDataError(
+        'unprocessable',
+        'TOO_MANY_FAILURES',
+        'Too many records were skipped to retry them later; fix the cause and repeat the replay, or use ' +
+          `${nameFlag(choices, 'force')} to leave them out for good`,
+      );
     this.#windowBytes = 0;
     this.#writing = writer.write({ records: this.#window.splice(0), unread, skipped });
     await this.#writing;
@@ -193,9 +209,13 @@ export class ReplayRun {
   #report(pass: SourcePass, error: Error | null): ReplayReport {
     const { written, failed, unknown, remaining } = this.#options.writer;
     const hasFailed = error !== null || failed.count > 0;
+    // A record without the filter's field simply does not match.
+    const isWhole =
+      this.#skipped.count === 0 && pass.omitted().every(({ reason }) => reason === 'missing-field');
+    const outcome = remaining.length > 0 ? 'canceled' : isWhole ? 'complete' : 'incomplete';
     return {
       type: 'report',
-      outcome: hasFailed ? 'failed' : remaining.length === 0 ? 'complete' : 'canceled',
+      outcome: hasFailed ? 'failed' : outcome,
       error: error && describeError(error),
       written: written.count,
       unknown: unknown.count,
@@ -211,10 +231,10 @@ export class ReplayRun {
     return {
       writtenEarlier: writer.earlier?.written ?? 0,
       failed: writer.failed.count,
-      skipped: this.#skipped.count + unreportedSkips(writer.earlier),
+      skipped: this.#skipped.count,
       omitted: pass.omitted(),
       cursor: writer.remaining.length === 0 ? null : encodeReplayCursor(source, writer.remaining),
-      groupId: source.position?.groupId ?? null,
+      replayId: source.position?.id ?? null,
     };
   }
 }

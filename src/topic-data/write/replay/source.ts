@@ -28,7 +28,11 @@ export interface TimeRange {
 /** What to write for a source record, or why nothing can be. Warnings are counted by their text. */
 export type Conversion =
   | { readonly record: OutgoingRecord; readonly warnings?: readonly string[] }
-  | { readonly skipReason: string };
+  | {
+      readonly skipReason: string;
+      /** Set if the filter could not evaluate the record, which is then counted as an omission instead. */
+      readonly isOmitted?: true;
+    };
 
 export type SourceItem = SourcePosition & Conversion;
 
@@ -38,23 +42,19 @@ export interface StoredPosition {
   readonly generation: number;
   /** The number of records, by all runs of this generation. */
   readonly written: number;
-  /** The records that were skipped or could not be evaluated since `isRead` was last set. */
-  readonly skipped: number;
   readonly times: TimeRange;
   /** For each partition, the offsets that the runs have selected. */
   readonly selected: readonly EpochRange[];
   /** The failed and the unread part of `selected`. */
   readonly remaining: readonly SourceRange[];
+  /** The part of `selected` with records that were skipped or could not be evaluated. */
+  readonly skipped: readonly SourceRange[];
   /** Whether only failed records remain. */
   readonly isRead: boolean;
 }
 
 /** Equal replays share a position. */
 export interface ReplayIdentity {
-  /** The position is stored as offsets of this topic. */
-  readonly topic: string;
-  readonly partitionCount: number;
-  readonly groupPrefix: string;
   /** Identifies the source and the destination. Only replays with the same route can repeat each other. */
   readonly route: readonly unknown[];
   /** Identifies the destination of dead letters, if the user has chosen one. */
@@ -66,7 +66,9 @@ export interface ReplayIdentity {
   /** Files with different names are assumed to hold different records. */
   readonly fileName?: string;
   /** Completes "a replay of". */
-  readonly description: string;
+  readonly name: string;
+  /** Describes `selection` to other users of the cluster. */
+  readonly conditions?: string;
   /** Whether a later run also writes the records that were appended to the source in the meantime. */
   readonly followsSource: boolean;
 }
@@ -75,14 +77,15 @@ export interface ReplayIdentity {
 export interface ReplayScope {
   readonly to?: string | undefined;
   readonly filter?: string | undefined;
+  readonly fileName?: string | undefined;
 }
 
 /** A replay's position when its source was opened. */
 export interface ReplayPosition {
   readonly identity: ReplayIdentity;
   readonly scope: ReplayScope;
-  /** Also the transactional ID. */
-  readonly groupId: string;
+  /** The key of the position, and the transactional ID. */
+  readonly id: string;
   readonly generation: number;
   /** Null if this generation has not committed anything. */
   readonly stored: StoredPosition | null;

@@ -4,7 +4,6 @@ import { ClientError, UnknownOutcomeError } from '../../../client/client-error.t
 import type { Producer } from '../../../client/producer/producer.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { OutgoingRecord } from '../destination.ts';
-import { encodePosition } from './position-format.ts';
 import { type Positions, replayChanged, unwrittenRanges } from './positions.ts';
 import { ProblemList } from './problems.ts';
 import { joinRanges, spansOf, subtractRanges } from './ranges.ts';
@@ -25,7 +24,7 @@ export interface Window {
   /** The part of the source that follows the records. */
   readonly unread: readonly SourceRange[];
   /** See `StoredPosition`. */
-  readonly skipped: number;
+  readonly skipped: readonly SourceRange[];
 }
 
 interface Delivery {
@@ -120,11 +119,9 @@ export class TransactionalWriter extends Writer {
     const { ranges, times = {} } = this.#source;
     if (ranges.length === 0 && this.earlier === null) return;
     try {
-      await this.producer.begin();
-      await this.producer.abort();
-      this.earlier = await this.#positions.fetchStable(this.#position);
+      this.earlier = await this.#positions.takeOver(this.producer, this.#position);
     } catch (error) {
-      throw this.#explain(error);
+      await this.#fail(this.#positions.explain(error));
     }
     const stored = this.earlier;
     const remaining = unwrittenRanges({ ...this.#position, stored }, ranges);
@@ -137,13 +134,14 @@ export class TransactionalWriter extends Writer {
   }
 
   async write(window: Window): Promise<void> {
-    // A run without new records commits too, so that the position of a regular replay never expires.
-    const isRenewal = window.unread.length === 0 && this.earlier !== null && !this.#hasCommitted;
     // Every attempt either ends the loop or leaves out at least one record.
     for (let { records } = window; ;) {
       const remaining = joinRanges([...this.failed.listed, ...window.unread]);
-      const isUnchanged = records.length === 0 && subtractRanges(this.remaining, remaining).length === 0;
-      if (isUnchanged && !isRenewal) return;
+      const isUnchanged =
+        window.unread.length === 0
+          ? this.remaining.length === 0
+          : subtractRanges(this.remaining, remaining).length === 0;
+      if (records.length === 0 && isUnchanged) return;
       const deliveries = await this.#send({ ...window, records }, remaining);
       const errors = deliveries.flatMap(({ error }) => error ?? []);
       if (errors.length === 0) return await this.#commit(deliveries, remaining);
@@ -164,26 +162,18 @@ export class TransactionalWriter extends Writer {
 
   /** The position goes first, so that no record is appended unless it can be stored. */
   async #send({ records, unread, skipped }: Window, remaining: readonly SourceRange[]): Promise<Delivery[]> {
-    const { identity, groupId, generation } = this.#position;
+    const { generation } = this.#position;
     const { ranges, epochs, times = {} } = this.#source;
     const current = ranges.map((range) => ({ ...range, epoch: epochs?.get(range.partition) ?? -1 }));
     const selected = spansOf([...(this.earlier?.selected ?? []), ...current]);
     const written = (this.earlier?.written ?? 0) + this.written.count + records.length;
     const isRead = unread.length === 0;
-    const offsets = encodePosition(this.#position, {
-      generation,
-      written,
-      skipped,
-      times,
-      selected,
-      remaining,
-      isRead,
-    });
+    const next = { generation, written, times, selected, remaining, skipped, isRead };
     try {
       await this.producer.begin();
-      await this.producer.sendOffsets(offsets, { groupId });
+      await this.#positions.send(this.producer, this.#position, next);
     } catch (error) {
-      return await this.#fail(this.#positions.explain(error, identity));
+      return await this.#fail(this.#positions.explain(error));
     }
     return await this.deliver(records);
   }
@@ -209,7 +199,7 @@ export class TransactionalWriter extends Writer {
   }
 
   #explain(error: unknown): unknown {
-    return isFenced(error) ? takenOver() : this.#positions.explain(error, this.#position.identity);
+    return isFenced(error) ? takenOver() : this.#positions.explain(error);
   }
 }
 

@@ -1,5 +1,4 @@
 /** Returns dead letters to the topics that their headers name. */
-import { DEAD_LETTER_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { isSystemTopic } from '../destination.ts';
 import type { Conversion, ReplaySource } from '../replay/source.ts';
@@ -33,7 +32,6 @@ export async function openDeadLetters(
   const destination = replay.to === undefined ? null : await context.destinations.require(replay.to);
   return await openRange(reader, context, {
     selection: replay.selection,
-    groupPrefix: DEAD_LETTER_GROUP_PREFIX,
     // The chosen destination may be the one that the headers name.
     route: ['dead-letters'],
     to: destination === null ? undefined : [destination.topic, destination.topicId],

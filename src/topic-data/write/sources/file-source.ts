@@ -1,5 +1,4 @@
 /** Imports JSON Lines or CSV. */
-import { REPLAY_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import { SchemaError } from '../../../schema/format.ts';
 import { RegistryError } from '../../../schema/registry-client.ts';
@@ -55,13 +54,10 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
   const id = `file-${validation.checksums.at(-1)?.toString(16)}`;
   const cursor = decodeReplayCursor(id, context.options.cursor);
   const identity = {
-    topic: file.to,
-    partitionCount: 1,
-    groupPrefix: REPLAY_GROUP_PREFIX,
     route: ['file', file.to, destination.topicId],
     selection: [id, validation.sizeBytes, lastLine],
     fileName: file.name,
-    description: `another version of ${file.name || 'the file'}`,
+    name: `another version of ${file.name || 'the file'}`,
     followsSource: false,
   };
   const position = await context.positions.find(identity, cursor);

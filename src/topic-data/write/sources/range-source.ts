@@ -1,8 +1,9 @@
 /** Reads a filtered range of a topic. Its end offsets are fixed, so a copy into the same topic ends. */
-import { REPLAY_GROUP_PREFIX } from '../../../base/replay-groups.ts';
 import { ClientError } from '../../../client/client-error.ts';
 import type { CodecOptions } from '../../codec/formats.ts';
-import { type FilterQuery, filterOf } from '../../filter/record-filter.ts';
+import { type FilterQuery, filterOf, type RecordFilter } from '../../filter/record-filter.ts';
+import { deletedOffsets, type Omission } from '../../scan/omissions.ts';
+import { awaitStableEnds } from '../../scan/open-transactions.ts';
 import { RangeScan } from '../../scan/range-scan.ts';
 import { planRanges, planScan, type ReadPlan, type ScanQuery } from '../../scan/read-plan.ts';
 import type { TopicReader } from '../../scan/topic-reader.ts';
@@ -10,7 +11,7 @@ import { TopicDataError } from '../../topic-data-error.ts';
 import { decodeReplayCursor, type ReplayCursor } from '../replay/cursor.ts';
 import { nameFlag } from '../replay/options.ts';
 import { unwrittenRanges } from '../replay/positions.ts';
-import { rangeMatcher, spansOf } from '../replay/ranges.ts';
+import { intersectRanges, rangeMatcher, spansOf } from '../replay/ranges.ts';
 import type {
   Conversion,
   EpochRange,
@@ -18,11 +19,15 @@ import type {
   ReplayPosition,
   ReplaySource,
   SourceItem,
+  SourcePass,
+  SourcePosition,
   SourceRange,
   TimeRange,
 } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
 import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
+
+const MAX_CONDITION_LENGTH = 100;
 
 export interface Selection
   extends Omit<ScanQuery, 'cursor' | 'direction' | 'order'>,
@@ -40,10 +45,17 @@ export interface RangeCopy {
   readonly to: string;
 }
 
-interface RangeJob extends Pick<ReplayIdentity, 'groupPrefix' | 'route' | 'to' | 'followsSource'> {
+interface RangeJob extends Pick<ReplayIdentity, 'route' | 'to' | 'followsSource'> {
   readonly selection: Selection;
   /** Called once for each pass. */
   readonly newConverter: () => Converter;
+  /** Throws if no record may be left to a later run. */
+  readonly onSkip?: (position: SourcePosition, reason: string) => void;
+}
+
+interface Progress {
+  readonly position: ReplayPosition | null;
+  readonly cursor: ReplayCursor | null;
 }
 
 type Converter = (record: StoredRecord) => Conversion | Promise<Conversion>;
@@ -61,27 +73,31 @@ export async function openCopy(
     warnings.push('The destination is the source topic, so its consumers get the record again');
   if (!isSameCount && context.options.partitioning === undefined)
     warnings.push('The topics have different partition counts, so the record is partitioned by key');
-  // The next run retries a rejected record, which then replaces the newer values of its key.
+  // The next run retries a rejected or skipped record, which then replaces the newer values of its key.
   const needsEveryKey = destination.isCompacted && context.options.force !== true;
+  const onSkip = ({ partition, offset }: SourcePosition, reason: string): void => {
+    if (!needsEveryKey) return;
+    throw new TopicDataError(
+      'unprocessable',
+      'RECORD_REJECTED',
+      `Partition ${partition}, offset ${offset}: ${reason}. Written later, it could replace a newer value in ` +
+        `this compacted topic; use ${nameFlag(context.options, 'force')} to copy the others`,
+    );
+  };
   const convert = async (stored: StoredRecord): Promise<Conversion> => {
     const record = context.place(toOutgoingRecord(stored, to), destination, defaults);
     const rejection =
       needsEveryKey && record.key !== null ? await context.destinations.rejectionOf(record) : null;
-    if (rejection === null) return { record, warnings };
-    throw new TopicDataError(
-      'unprocessable',
-      'RECORD_REJECTED',
-      `Partition ${stored.partition}, offset ${stored.offset}: ${rejection}. Written later, it could replace a ` +
-        `newer value in this compacted topic; use ${nameFlag(context.options, 'force')} to copy the others`,
-    );
+    if (rejection !== null) onSkip(stored, rejection);
+    return { record, warnings };
   };
   const source = await openRange(reader, context, {
     selection,
-    groupPrefix: REPLAY_GROUP_PREFIX,
     route: ['copy', to, destination.topicId],
     // A later run would copy the copies.
     followsSource: to !== topic,
     newConverter: () => convert,
+    onSkip,
   });
   return { ...source, mayRefuse: needsEveryKey || context.options.timestamps === undefined };
 }
@@ -91,38 +107,53 @@ export async function openRange(
   context: SourceContext,
   job: RangeJob,
 ): Promise<ReplaySource> {
-  const id = `topic-${reader.topicId}`;
-  const cursor = decodeReplayCursor(id, context.options.cursor);
+  const cursor = decodeReplayCursor(sourceIdOf(reader), context.options.cursor);
   // The cursor keeps the time range, because "the last hour" has moved by the time a replay resumes.
-  const requested = { ...job.selection, ...cursor?.times };
-  const position = await context.positions.find(identityOf(reader, { ...job, selection: requested }), cursor);
-  const times = timesOf(requested, position, context);
-  const selection = { ...requested, ...times };
+  const requested = { ...job, selection: { ...job.selection, ...cursor?.times } };
+  const position = await context.positions.find(identityOf(reader, requested), cursor);
+  try {
+    return await openAt(reader, context, requested, { position, cursor });
+  } catch (error) {
+    // A replay whose source was truncated can never finish.
+    const isStuck = error instanceof TopicDataError && error.code === 'SOURCE_CHANGED' && cursor === null;
+    if (!isStuck || !position?.stored || context.options.again !== true) throw error;
+    const restarted = { ...position, generation: position.generation + 1, stored: null };
+    return await openAt(reader, context, requested, { position: restarted, cursor });
+  }
+}
+
+async function openAt(
+  reader: TopicReader,
+  context: SourceContext,
+  job: RangeJob,
+  { position, cursor }: Progress,
+): Promise<ReplaySource> {
+  const times = timesOf(job.selection, position, context);
+  const selection = { ...job.selection, ...times };
   const filter = filterOf(selection, context.codecOf(reader.topic, selection));
-  const { plan, ranges } = await planUnwritten(reader, selection, position, cursor);
+  const restart = 'start a new replay';
+  const remedy = position?.stored ? `use ${nameFlag(context.options, 'again')} to start over` : restart;
+  const { plan, ranges } = await planUnwritten(reader, selection, { position, cursor }, remedy);
   const epochs = new Map(ranges.map(({ partition }) => [partition, reader.leaderEpochOf(partition)]));
-  await requireUntruncated(reader, cursor?.ranges ?? [], 'start a new replay');
-  await requireUntruncated(reader, position?.stored?.selected ?? [], remedyOf(position));
+  await requireUntruncated(reader, cursor?.ranges ?? [], restart);
+  await requireUntruncated(reader, position?.stored?.selected ?? [], remedy);
   return {
-    id,
+    id: sourceIdOf(reader),
     ranges,
     epochs,
     times,
     position,
-    read() {
-      const scan = new RangeScan(reader, { ...plan, cursor: { ...plan.cursor, epochs } }, filter);
-      return {
-        items: convertAll(scan, ranges, job.newConverter()),
-        fractionRead: () => scan.scannedOffsets / Math.max(1, scan.totalOffsets),
-        omitted: () => scan.omissions.list(),
-      };
-    },
+    read: () => startPass(reader, { ...plan, cursor: { ...plan.cursor, epochs } }, filter, ranges, job),
   };
+}
+
+function sourceIdOf({ topicId }: TopicReader): string {
+  return `topic-${topicId}`;
 }
 
 /** Options that select the same records give the same identity, whichever interface they come from. */
 function identityOf(reader: TopicReader, job: RangeJob): ReplayIdentity {
-  const { selection, groupPrefix, route, to, followsSource } = job;
+  const { selection, route, to, followsSource } = job;
   const { partition = [], offset, timestamp, last, endOffset, endTimestamp, filter, key, q } = selection;
   const content = {
     filter,
@@ -142,18 +173,17 @@ function identityOf(reader: TopicReader, job: RangeJob): ReplayIdentity {
     since: describeTime(selection.since, selection.sinceAgeMs),
     until: describeTime(selection.until, selection.untilAgeMs),
   };
+  const hasFilter = (filter ?? key ?? q) !== undefined;
   const conditions = Object.entries(fixed).flatMap(([name, value]) =>
-    value === undefined ? [] : `${name} ${String(value)}`,
+    value === undefined || name in content ? [] : `${name} ${String(value).slice(0, MAX_CONDITION_LENGTH)}`,
   );
   return {
-    topic: reader.topic,
-    partitionCount: reader.partitionCount,
-    groupPrefix,
     route: [reader.topic, reader.topicId, ...route],
     to,
     selection: fixed,
-    filter: (filter ?? key ?? q) === undefined ? undefined : content,
-    description: `${reader.topic} (${conditions.join(', ') || 'all records'})`,
+    filter: hasFilter ? content : undefined,
+    name: reader.topic,
+    conditions: [...conditions, ...(hasFilter ? ['filtered'] : [])].join(', ') || 'all records',
     followsSource,
   };
 }
@@ -186,11 +216,11 @@ function timesOf(
 async function planUnwritten(
   reader: TopicReader,
   selection: Selection,
-  position: ReplayPosition | null,
-  cursor: ReplayCursor | null,
+  { position, cursor }: Progress,
+  remedy: string,
 ): Promise<{ readonly plan: ReadPlan; readonly ranges: SourceRange[] }> {
-  const whole = cursor === null ? await planScan(reader, selection) : null;
-  if (whole !== null) throwIfFailed(whole.errors);
+  const isFixed = cursor !== null || (position?.stored && !position.identity.followsSource);
+  const whole = isFixed ? null : await planStable(reader, selection);
   const ranges = unwrittenRanges(position, whole === null ? (cursor?.ranges ?? []) : rangesOf(whole));
   if (whole !== null && !position?.stored) return { plan: whole, ranges };
   const plan = await planRanges(reader, spansOf(ranges));
@@ -198,14 +228,32 @@ async function planUnwritten(
   for (const { partition, endOffset } of ranges) {
     if (endOffset <= (plan.bounds.get(partition)?.endOffset ?? 0)) continue;
     const message = `${reader.topic}-${partition} now ends before offset ${endOffset}, so it may have been truncated`;
-    throw new TopicDataError('conflict', 'SOURCE_CHANGED', `${message}; ${remedyOf(position)}`);
+    throw new TopicDataError('conflict', 'SOURCE_CHANGED', `${message}; ${remedy}`);
   }
-  const hidden = whole?.omissions.filter(({ reason }) => reason === 'open-transaction') ?? [];
-  return { plan: { ...plan, omissions: [...plan.omissions, ...hidden] }, ranges };
+  // The plan also spans the records between the ranges, which have been written.
+  const gone = Array.from(plan.bounds, ([partition, { startOffset }]) => ({
+    partition,
+    startOffset: 0,
+    endOffset: startOffset,
+  }));
+  const omissions = [
+    ...intersectRanges(ranges, gone).map((each) =>
+      deletedOffsets(each.partition, each.startOffset, each.endOffset),
+    ),
+    ...(whole?.omissions.filter(({ reason }) => reason === 'open-transaction') ?? []),
+  ];
+  return { plan: { ...plan, omissions }, ranges };
 }
 
-function remedyOf(position: ReplayPosition | null): string {
-  return position?.stored ? `delete group ${position.groupId} to start over` : 'start a new replay';
+/** A transaction that begins after the replay hides only records that the replay need not include. */
+async function planStable(reader: TopicReader, selection: Selection): Promise<ReadPlan> {
+  const blocked = await awaitStableEnds(reader, selection.partition ?? []);
+  const plan = await planScan(reader, selection);
+  throwIfFailed(plan.errors);
+  const omissions = plan.omissions.filter(
+    ({ reason, partition }) => reason !== 'open-transaction' || blocked.includes(partition),
+  );
+  return { ...plan, omissions };
 }
 
 /** A truncated log may have grown back, with other records at the same offsets. */
@@ -229,23 +277,46 @@ export async function requireUntruncated(
   }
 }
 
-async function* convertAll(
-  scan: RangeScan,
+function startPass(
+  reader: TopicReader,
+  plan: ReadPlan,
+  filter: RecordFilter | null,
   ranges: readonly SourceRange[],
-  convert: Converter,
-): AsyncGenerator<SourceItem | null, void, void> {
+  { newConverter, onSkip }: RangeJob,
+): SourcePass {
+  const failures: Omission[] = [];
+  const scan = new RangeScan(reader, plan, filter, { onFailure: (failure) => failures.push(failure) });
   const isSelected = rangeMatcher(ranges);
-  for await (const record of scan.records()) {
-    throwIfFailed(scan.errors);
-    if (record === null || !isSelected(record)) {
-      yield null;
-      continue;
+  const convert = newConverter();
+  function* takeFailures(): Generator<SourceItem, void, void> {
+    for (const failure of failures.splice(0).filter(isSelected)) {
+      const { partition, offset, message } = failure;
+      onSkip?.(failure, message);
+      scan.omissions.add(failure);
+      yield { partition, offset, skipReason: message, isOmitted: true };
     }
-    const stored = toStoredRecord(record);
-    const conversion = typeof stored === 'string' ? { skipReason: stored } : await convert(stored);
-    yield { partition: record.partition, offset: record.offset, ...conversion };
   }
-  throwIfFailed(scan.errors);
+  async function* items(): AsyncGenerator<SourceItem | null, void, void> {
+    for await (const record of scan.records()) {
+      throwIfFailed(scan.errors);
+      if (failures.length > 0) yield* takeFailures();
+      if (record === null || !isSelected(record)) {
+        yield null;
+        continue;
+      }
+      const stored = toStoredRecord(record);
+      if (typeof stored === 'string') onSkip?.(record, stored);
+      const conversion = typeof stored === 'string' ? { skipReason: stored } : await convert(stored);
+      yield { partition: record.partition, offset: record.offset, ...conversion };
+    }
+    throwIfFailed(scan.errors);
+    yield* takeFailures();
+  }
+  return {
+    items: items(),
+    fractionRead: () => scan.scannedOffsets / Math.max(1, scan.totalOffsets),
+    omitted: () => scan.omissions.list(),
+  };
 }
 
 function throwIfFailed(errors: ReadonlyMap<number, ClientError>): void {
