@@ -7,13 +7,7 @@ import type { Steps } from '../../base/steps.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { BatchView } from '../../records/batch.ts';
 import { decodeControlRecord } from '../../records/control-records.ts';
-import {
-  openBlock,
-  readBlock,
-  type RecordBlock,
-  RecordFormatError,
-  type RecordView,
-} from '../../records/reader.ts';
+import { openRecords, RecordFormatError, type RecordView } from '../../records/reader.ts';
 import { corruptLogError, ShardLogReader } from './shard-log-reader.ts';
 
 /** Number of records replayed before yielding to the event loop. */
@@ -68,12 +62,10 @@ function* loadBatch<C extends Coordinator>(
   { buffer, position, file }: ShardLogReader,
 ): Steps<void> {
   const batchView = new BatchView().moveTo(buffer, position);
-  const block = yield* openRecordBlock(file, compute, buffer, position);
+  const records = yield* readBatch(file, compute, buffer, position);
   const producerId = batchView.isTransactional ? batchView.producerId : -1;
   let count = 0;
-  for (const record of decodeOrThrow(file, () =>
-    readBlock(batchView, block.buffer, block.start, block.end),
-  )) {
+  for (const record of records) {
     if (shard.state !== 'loading') return;
     progress.records++;
     if (batchView.isControl) replayMarker(shard, file, batchView.producerId, record);
@@ -109,18 +101,13 @@ function replayMarker<C extends Coordinator>(
   if (type === 'COMMIT' || type === 'ABORT') shard.replayTransactionEnd(producerId, type === 'COMMIT');
 }
 
-function* openRecordBlock(
-  file: string,
-  compute: Compute,
-  buffer: Buffer,
-  position: number,
-): Steps<RecordBlock> {
+function* readBatch(file: string, compute: Compute, buffer: Buffer, position: number): Steps<RecordView[]> {
   let failure: Error | null = null;
-  let opened: RecordBlock | null = null;
+  let opened: RecordView[] | null = null;
   yield (resume) =>
-    openBlock(buffer, position, compute, (error, block) => {
+    openRecords(buffer, position, compute, (error, records) => {
       failure = error;
-      opened = block;
+      opened = records;
       resume();
     });
   if (opened === null) throw corruptLogError(file, failure);

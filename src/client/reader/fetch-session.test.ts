@@ -51,7 +51,7 @@ test('sends full requests if the broker creates no session or does not respond',
     session.onResponse(0, 0);
   }
   session.onResponse(0, 9);
-  session.onRequestFailed();
+  session.reset();
   const request = session.nextRequest([target(0, 0)]);
   assert.deepEqual([request.sessionId, request.sessionEpoch, request.targets.length], [9, 0, 1]);
 });

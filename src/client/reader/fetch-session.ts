@@ -80,7 +80,7 @@ export class ClientFetchSession {
   }
 
   /** Called when a request fails without a response. The broker may or may not have processed it. */
-  onRequestFailed(): void {
+  reset(): void {
     this.#epoch = 0;
   }
 }

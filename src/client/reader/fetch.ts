@@ -3,7 +3,7 @@
  * `chunk.ts` turns the fetched bytes into batches. Positions and retries belong to the caller.
  */
 import { ErrorCode } from '../../base/errors.ts';
-import { ZERO_UUID } from '../../base/uuid.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { FetchRequest, FetchResponse } from '../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 import { FETCH } from '../apis.ts';
@@ -72,44 +72,84 @@ export class FetchError extends ClientError {
   }
 }
 
+/** The fields of a request that depend on its session and partitions. */
+type RequestedPartitions = Pick<
+  InputOf<typeof FetchRequest>,
+  'sessionId' | 'sessionEpoch' | 'topics' | 'forgottenTopicsData'
+>;
+
+/**
+ * The partitions of one request. A list of targets is the usual case. A reader of many mostly idle partitions
+ * implements this itself, so that a request costs only as much as has changed.
+ */
+export interface FetchPartitions<Target> {
+  readonly hasTopicIds: boolean;
+  readonly session: { onResponse(errorCode: ErrorCode, sessionId: number): void; reset(): void } | undefined;
+  fields(version: number): RequestedPartitions;
+  /** A response has either the topic's name or its ID. The other is empty or zero. */
+  find(topic: string, topicId: Uuid, partition: number): Target | undefined;
+}
+
 /** Later versions identify topics by ID. */
-export const FETCH_BY_NAME: typeof FETCH = { ...FETCH, maxVersion: 12 };
+const FETCH_BY_NAME: typeof FETCH = { ...FETCH, maxVersion: 12 };
 const FIRST_VERSION_WITH_DIVERGENCE = 12;
 const NO_BYTES = Buffer.alloc(0);
 
-/** One request to one broker. Use `send`, or pass `call` and `request` to another transport. */
-export class Fetch<Target extends FetchTarget> {
+/** The request for some partitions, and the meaning of its response, for any transport. */
+export class FetchExchange<Target extends Omit<FetchTarget, 'maxBytes'>> {
   readonly call: typeof FETCH;
   readonly request: (version?: number) => InputOf<typeof FetchRequest>;
+  readonly #partitions: FetchPartitions<Target>;
+  readonly #isolationLevel: IsolationLevel;
+
+  constructor(partitions: FetchPartitions<Target>, options: Omit<FetchOptions, 'session'>) {
+    this.#partitions = partitions;
+    this.#isolationLevel = options.isolationLevel;
+    this.call = partitions.hasTopicIds ? FETCH : FETCH_BY_NAME;
+    const { minBytes = 1, ...fields } = options;
+    this.request = (version = this.call.maxVersion) => ({
+      ...fields,
+      ...partitions.fields(version),
+      minBytes,
+    });
+  }
+
+  /**
+   * Advances the session, and returns the error of the request or else the results. Each target is looked up
+   * when the iteration reaches it.
+   */
+  read(response: FetchResponse | ClientError): Iterable<[Target, FetchResult]> | ClientError {
+    const { session } = this.#partitions;
+    if (response instanceof ClientError) {
+      session?.reset();
+      return response;
+    }
+    session?.onResponse(response.errorCode, response.sessionId);
+    return response.errorCode === ErrorCode.NONE
+      ? this.#results(response)
+      : responseError('fetch', response.errorCode);
+  }
+
+  *#results({ responses }: FetchResponse): Generator<[Target, FetchResult]> {
+    for (const { topic, topicId, partitions } of responses) {
+      for (const data of partitions) {
+        const target = this.#partitions.find(topic, topicId, data.partitionIndex);
+        if (target !== undefined) yield [target, resultOf(target, data, this.#isolationLevel)];
+      }
+    }
+  }
+}
+
+/** One request to one broker for a list of targets. Use `send`, or `resultsOf` with another transport. */
+export class Fetch<Target extends FetchTarget> extends FetchExchange<Target> {
   readonly #targets: readonly Target[];
   readonly #options: FetchOptions;
 
   constructor(targets: readonly Target[], options: FetchOptions) {
+    const { session, ...fields } = options;
+    super(listedPartitions(targets, session), fields);
     this.#targets = targets;
     this.#options = options;
-    this.call = targets.every(({ topicId = ZERO_UUID }) => topicId !== ZERO_UUID) ? FETCH : FETCH_BY_NAME;
-    const { session, minBytes = 1, ...fields } = options;
-    const {
-      targets: listed,
-      forgotten,
-      ...ids
-    } = session?.nextRequest(targets) ?? { targets, forgotten: [] };
-    this.request = (version = this.call.maxVersion) => ({
-      ...fields,
-      ...ids,
-      minBytes,
-      topics: byTopic(
-        listed,
-        ({ partition, fetchOffset, leaderEpoch = -1, lastFetchedEpoch = -1, maxBytes }) => ({
-          partition,
-          fetchOffset,
-          currentLeaderEpoch: leaderEpoch,
-          lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastFetchedEpoch,
-          partitionMaxBytes: maxBytes,
-        }),
-      ),
-      forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
-    });
   }
 
   /** @param nodeId -1 if the partitions have no leader */
@@ -132,42 +172,49 @@ export class Fetch<Target extends FetchTarget> {
    * throttled, if its session has nothing new for it, or if the session was lost.
    */
   resultsOf(response: FetchResponse | ClientError): Map<Target, FetchResult> {
-    const { session, isolationLevel } = this.#options;
-    const failAll = (error: ClientError) => new Map(this.#targets.map((target) => [target, error]));
-    if (response instanceof ClientError) {
-      session?.onRequestFailed();
-      return failAll(response);
-    }
-    session?.onResponse(response.errorCode, response.sessionId);
-    if (response.errorCode !== ErrorCode.NONE) {
-      const error = responseError('fetch', response.errorCode);
-      // The session has been reset, so the next fetch is a full request and needs no backoff.
-      return session !== undefined && error.retriable ? new Map() : failAll(error);
-    }
-    const isByName = response.responses[0]?.topic !== '';
-    const requested = new Map(
-      this.#targets.map((target) => [
-        `${isByName ? target.topic : target.topicId}/${target.partition}`,
-        target,
-      ]),
-    );
-    const results = new Map<Target, FetchResult>();
-    for (const { topic, topicId, partitions } of response.responses) {
-      for (const data of partitions) {
-        const target = requested.get(`${topic || topicId}/${data.partitionIndex}`);
-        if (target !== undefined) results.set(target, resultOf(target, data, isolationLevel));
-      }
-    }
-    return results;
+    const results = this.read(response);
+    if (!(results instanceof ClientError)) return new Map(results);
+    // The session has been reset, so the next fetch is a full request and needs no backoff.
+    const isSessionLost = this.#options.session !== undefined && results !== response && results.retriable;
+    return new Map(isSessionLost ? [] : this.#targets.map((target) => [target, results]));
   }
 }
 
-export type PartitionData = FetchResponse['responses'][number]['partitions'][number];
+function listedPartitions<Target extends FetchTarget>(
+  targets: readonly Target[],
+  session: ClientFetchSession | undefined,
+): FetchPartitions<Target> {
+  const { targets: listed, forgotten, ...ids } = session?.nextRequest(targets) ?? { targets, forgotten: [] };
+  let requested: Map<string, Target> | undefined;
+  return {
+    hasTopicIds: targets.every(({ topicId = ZERO_UUID }) => topicId !== ZERO_UUID),
+    session,
+    fields: (version) => ({
+      ...ids,
+      topics: byTopic(
+        listed,
+        ({ partition, fetchOffset, leaderEpoch = -1, lastFetchedEpoch = -1, maxBytes }) => ({
+          partition,
+          fetchOffset,
+          currentLeaderEpoch: leaderEpoch,
+          lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastFetchedEpoch,
+          partitionMaxBytes: maxBytes,
+        }),
+      ),
+      forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
+    }),
+    find: (topic, topicId, partition) => {
+      requested ??= new Map(
+        targets.map((target) => [`${topic ? target.topic : target.topicId}/${target.partition}`, target]),
+      );
+      return requested.get(`${topic || topicId}/${partition}`);
+    },
+  };
+}
 
-/** Interprets one partition of a response. */
-export function resultOf(
+function resultOf(
   target: Omit<FetchTarget, 'maxBytes'>,
-  data: PartitionData,
+  data: FetchResponse['responses'][number]['partitions'][number],
   isolationLevel: IsolationLevel,
 ): FetchResult {
   if (data.errorCode !== ErrorCode.NONE) return new FetchError(target, data.errorCode);

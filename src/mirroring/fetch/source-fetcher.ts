@@ -1,10 +1,9 @@
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
-import { FETCH } from '../../client/apis.ts';
-import { ClientError, responseError } from '../../client/client-error.ts';
+import { ClientError } from '../../client/client-error.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { IsolationLevel } from '../../client/list-offsets.ts';
-import { FETCH_BY_NAME, type FetchResult, resultOf } from '../../client/reader/fetch.ts';
+import { FetchExchange, type FetchPartitions, type FetchResult } from '../../client/reader/fetch.ts';
 import { FollowerSession, MAX_ADDED_PARTITIONS } from '../../replication/follower-session.ts';
 import type { SourceThrottle } from '../record-source.ts';
 import { Sleeper } from '../sleeper.ts';
@@ -38,7 +37,7 @@ export class SourceFetcher {
   readonly #unfetched = new Set<SourcePosition>();
   /** The partitions of the last response whose sinks are busy. */
   readonly #writing = new Set<SourcePosition>();
-  #call = { ...FETCH, minVersion: MIN_FETCH_VERSION };
+  #hasTopicIds = true;
   #isRunning = false;
   /** How many sinks are still reading the last response. */
   #readerCount = 0;
@@ -68,7 +67,7 @@ export class SourceFetcher {
       (this.#positions.get(topic) ?? new Map<number, SourcePosition>()).set(partition, position),
     );
     this.#topicNames.set(topicId, topic);
-    if (topicId === ZERO_UUID) this.#call = { ...FETCH_BY_NAME, minVersion: MIN_FETCH_VERSION };
+    if (topicId === ZERO_UUID) this.#hasTopicIds = false;
     this.#unvalidated.add(position);
     this.#start();
   }
@@ -134,39 +133,30 @@ export class SourceFetcher {
 
   *#fetch(): Steps<void> {
     const { clock, network } = this.#cluster.ports;
-    const { sessionId, sessionEpoch, topics, forgottenTopicsData } = this.#session.nextRequest();
+    const partitions = this.#nextPartitions();
     const { hasBacklog } = this.#session;
     const sent = { request: ++this.#requestCount, sentMs: clock.wallMs() };
     // A partition that was left out is likely to be ready soon, and must not wait for a long poll.
     const quietMs = Math.max(BUSY_WAIT_MS, Math.floor(clock.monotonicMs() - this.#lastExclusionMs));
-    const response = yield* request(this.#cluster, this.#leaderId, this.#call, {
+    const exchange = new FetchExchange(partitions, {
+      isolationLevel: IsolationLevel.READ_UNCOMMITTED,
       maxWaitMs: hasBacklog ? 0 : Math.min(quietMs, MAX_WAIT_MS),
-      minBytes: 1,
       maxBytes: Math.min(MAX_RESPONSE_BYTES, this.#throttle.maxReadBytes),
-      sessionId,
-      sessionEpoch,
-      topics,
-      forgottenTopicsData,
     });
-    if (!this.#session.onResponse(response.errorCode, response.sessionId))
-      throw responseError('Fetch', response.errorCode);
+    const call = { ...exchange.call, minVersion: MIN_FETCH_VERSION };
+    const response = yield* request(this.#cluster, this.#leaderId, call, exchange.request());
+    const results = exchange.read(response);
+    if (results instanceof ClientError) throw results;
     this.#throttledUntilMs = clock.monotonicMs() + Math.min(response.throttleTimeMs, MAX_THROTTLE_MS);
     let frame: Buffer | null = null;
     this.#canRecycle = true;
-    for (const { topic, topicId, partitions } of response.responses) {
-      const positions = this.#positions.get(topic || (this.#topicNames.get(topicId) ?? ''));
-      for (const data of partitions) {
-        if (data.records?.length) frame = data.records;
-        this.#throttle.record(data.records?.length ?? 0);
-        const position = positions?.get(data.partitionIndex);
-        if (
-          position !== undefined &&
-          position.firstRequest <= sent.request &&
-          this.#session.isPositionSent(position)
-        )
-          this.#process(position, resultOf(position, data, IsolationLevel.READ_UNCOMMITTED), sent.sentMs);
-        yield;
-      }
+    for (const [position, result] of results) {
+      const bytes = result instanceof ClientError ? NO_RECORDS : result.bytes;
+      if (bytes.length > 0) frame = bytes;
+      this.#throttle.record(bytes.length);
+      if (position.firstRequest <= sent.request && this.#session.isPositionSent(position))
+        this.#process(position, result, sent.sentMs);
+      yield;
     }
     // A throttled response omits the partitions.
     if (!hasBacklog && response.throttleTimeMs === 0) {
@@ -180,6 +170,17 @@ export class SourceFetcher {
     if (this.#writing.size > 0) this.#lastExclusionMs = clock.monotonicMs();
     for (const position of this.#writing) this.#session.exclude(position);
     this.#writing.clear();
+  }
+
+  #nextPartitions(): FetchPartitions<SourcePosition> {
+    const fields = this.#session.nextRequest();
+    return {
+      hasTopicIds: this.#hasTopicIds,
+      session: this.#session,
+      fields: () => fields,
+      find: (topic, topicId, partition) =>
+        this.#positions.get(topic || (this.#topicNames.get(topicId) ?? ''))?.get(partition),
+    };
   }
 
   #process(position: SourcePosition, data: FetchResult, sentMs: number): void {
