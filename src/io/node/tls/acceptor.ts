@@ -12,6 +12,14 @@ import {
   reportFailedHandshake,
 } from './server-policy.ts';
 
+/**
+ * The event loop iterations in which a new socket is accepted, yields its ClientHello, and reveals that the
+ * client has given up in the listen backlog.
+ */
+const HANGUP_ITERATIONS = 3;
+/** A ClientHello is smaller. Reading stops beyond this, until the handshake starts. */
+const MAX_HELD_BYTES = 16 * 1024;
+
 /** `subject` is that of the peer's certificate, or undefined if it presented none. */
 type OnSecure = (socket: TLSSocket, subject: string | undefined) => void;
 
@@ -49,10 +57,18 @@ export class TlsAcceptor {
       if (this.#pending.get(peer) === socket) this.#pending.delete(peer);
       this.#queue.remove(socket);
     });
+    const unread = holdInput(socket, () => {
+      // Do not report port probes that close without sending anything.
+      if (socket.bytesRead > 0) this.#report(peer, 'the client closed the connection before its turn');
+      socket.destroy();
+    });
     this.#queue.add(socket, {
-      start: () => {
-        if (!socket.destroyed) this.#currentServer().emit('connection', socket);
-      },
+      start: () =>
+        afterIterations(HANGUP_ITERATIONS, () => {
+          if (socket.destroyed) return;
+          unread();
+          this.#currentServer().emit('connection', socket);
+        }),
       awaitsHello: () => socket.bytesWritten === 0,
       drop: (problem) => {
         this.#report(peer, problem);
@@ -135,6 +151,28 @@ export class TlsAcceptor {
 /** Returns the peer's address and port, which identify a connection within a listener. */
 export function peerOf({ remoteAddress = '', remotePort = 0 }: net.Socket): string {
   return `${remoteAddress} ${remotePort}`;
+}
+
+/**
+ * Reads a socket before its handshake, because the end of its input shows only after the ClientHello. A
+ * client that has hung up then costs no signature. Returns a function that puts the input back.
+ */
+function holdInput(socket: net.Socket, onEnd: () => void): () => void {
+  const chunks: Buffer[] = [];
+  const onData = (chunk: Buffer): void => {
+    chunks.push(chunk);
+    if (socket.bytesRead > MAX_HELD_BYTES) socket.pause();
+  };
+  socket.on('data', onData).on('end', onEnd).resume();
+  return () => {
+    socket.pause().off('data', onData).off('end', onEnd);
+    if (chunks.length > 0) socket.unshift(Buffer.concat(chunks.splice(0)));
+  };
+}
+
+function afterIterations(count: number, callback: () => void): void {
+  if (count === 0) callback();
+  else setImmediate(afterIterations, count - 1, callback);
 }
 
 function createErrorWithCode(code: string): Error {

@@ -259,3 +259,36 @@ test('only peers without a complete ClientHello make way for a waiting client', 
     Array(3).fill('the client sent no ClientHello while other handshakes were waiting'),
   );
 });
+
+test("Node's TLS stack does not respond to a client that hung up in the backlog or in the queue", async (t) => {
+  const reported: TlsReport[] = [];
+  const acceptor = new TlsAcceptor(tlsServer({}, reported), (socket) => socket.end(), {
+    timeoutMs: 20_000,
+    maxCount: 1,
+  });
+  const server = net.createServer({ allowHalfOpen: true, pauseOnConnect: true });
+  await once(server.listen(0, HOST), 'listening');
+  t.after(() => server.close());
+  const { port } = server.address() as net.AddressInfo;
+  const hello = await clientHello();
+  const open = async () => {
+    const client = net.connect(port, HOST).resume();
+    t.after(() => client.destroy());
+    const [accepted] = (await once(server, 'connection')) as [net.Socket];
+    return { client, accept: () => acceptor.accept(accepted.resume()) };
+  };
+  const [backlogged, running, queued] = [await open(), await open(), await open()];
+  await once(backlogged.client.end(hello), 'finish');
+  backlogged.accept();
+  await once(backlogged.client, 'close');
+
+  running.client.write(hello);
+  running.accept();
+  await once(running.client, 'data');
+  queued.accept();
+  await once(queued.client.end(hello), 'finish');
+  running.client.destroy();
+  await once(queued.client, 'close');
+  assert.deepEqual([backlogged.client.bytesRead, queued.client.bytesRead], [0, 0]);
+  assert.equal(reported[0]?.details['problem'], 'the client closed the connection before its turn');
+});
