@@ -23,6 +23,8 @@ export interface ControllerRegistrarOptions {
   readonly incarnationId: Uuid;
   /** The advertised controller listeners. */
   readonly endpoints: readonly NodeEndpoint[];
+  /** See `replicationFactorMarker`. */
+  readonly factorMarker: { readonly name: string; readonly minLevel: number; readonly maxLevel: number };
   readonly channel: ControllerChannel;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -72,6 +74,7 @@ export class ControllerRegistrar implements MetadataPublisher {
         MACHINES_MARKER,
         MIRRORS_MARKER,
         BALANCER_MARKER,
+        this.#options.factorMarker,
       ].map(({ name, minLevel, maxLevel }) => ({
         name,
         minSupportedVersion: minLevel,

@@ -4,6 +4,7 @@ import { isOnlineDirectory } from '../metadata/cluster/directory-id.ts';
 import { hasDirectoryAssignment } from '../metadata/features/metadata-version.ts';
 import { type PartitionRegistration, directoryOf } from '../metadata/topics/partition-registration.ts';
 import type { BrokerHeartbeats } from './cluster/broker-heartbeats.ts';
+import type { BrokerWait } from './cluster/broker-wait.ts';
 import type { ConfigRules } from './configs/config-rules.ts';
 import type { ApiError } from './controller-request.ts';
 import type { ControllerState } from './controller-state.ts';
@@ -32,6 +33,7 @@ export interface ControllerContext {
   readonly state: ControllerState;
   readonly configRules: ConfigRules;
   readonly heartbeats: BrokerHeartbeats;
+  readonly brokerWait: BrokerWait;
   readonly recovery: UncleanRecovery;
   /**
    * The leaderless partitions that are still to be examined for each newly unfenced broker. They need not

@@ -9,6 +9,7 @@ import { ApiKey } from '../protocol/api-keys.ts';
 import { abortRecord, initialClusterRecords } from './activation.ts';
 import { assignReplicasToDirs } from './partitions/assign-replicas.ts';
 import { alterPartition } from './partitions/alter-partition.ts';
+import { BrokerWait } from './cluster/broker-wait.ts';
 import { BrokerHeartbeats } from './cluster/broker-heartbeats.ts';
 import { continueElections, electMissingLeaders } from './cluster/broker-changes.ts';
 import {
@@ -112,6 +113,7 @@ export class Controller {
         options.configRules.brokerSessionTimeoutMs,
         options.configRules.brokerDisconnectTimeoutMs,
       ),
+      brokerWait: new BrokerWait(),
       recovery: new UncleanRecovery(this.#state, options.onAmbiguousElection),
       pendingElections: new Map(),
       random: options.random,
@@ -205,6 +207,8 @@ export class Controller {
     this.#balancer = new Balancer(this.#context, nowMs, this.#onPlacementChecked);
     const { image, transactionStartOffset } = this.#state;
     this.#context.heartbeats.reset(image, nowMs, this.#colocatedBrokerId);
+    // A cluster without topics may still be starting.
+    if (image.topics.size === 0) this.#context.brokerWait.restart(nowMs);
     const abortRecords = transactionStartOffset === null ? [] : [abortRecord()];
     // Bootstrapping always sets `metadata.version`, so an image without features belongs to a new cluster.
     if (image.features.levels.size === 0) {
@@ -258,6 +262,7 @@ export class Controller {
     nowMs: number,
   ): Steps<ControllerResult<ControllerApis[K]['response']>> {
     assert(this.#active, 'only the active controller can handle requests');
+    this.#context.brokerWait.advance(nowMs);
     // The compiler cannot infer that the dispatched handler returns the response type for `K`.
     const result = yield* this.#dispatch(request as AnyRequest, nowMs);
     return result as ControllerResult<ControllerApis[K]['response']>;

@@ -7,6 +7,7 @@ import { LocalForwarding } from '../controller-server/local-forwarding.ts';
 import { type RaftReceiver, raftApis } from '../controller-server/raft-apis.ts';
 import type { QuorumController } from '../controller-server/quorum-controller.ts';
 import type { Clock } from '../io/clock.ts';
+import { replicationFactorMarker } from '../metadata/cluster/default-replication.ts';
 import type { NodeEndpoint } from '../metadata/cluster/broker-registration.ts';
 import type { ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
@@ -99,6 +100,7 @@ export class ControllerListeners {
       nodeId: config.nodeId,
       incarnationId,
       endpoints: this.endpoints,
+      factorMarker: replicationFactorMarker(config),
       channel,
       clock,
       logger,

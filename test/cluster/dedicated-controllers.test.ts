@@ -1,13 +1,16 @@
 // Dedicated controllers and brokers have different configuration files.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { describeConfigs } from '../../src/client/admin/configs.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { Metadata } from '../broker/helpers/apis.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import type { Settings } from '../harness/cluster/virtual-node.ts';
 
 const CONTROLLER = 9;
 
-function start(controllerFile: Settings, brokerFile: Settings): Promise<VirtualBrokers> {
+function create(controllerFile: Settings, brokerFile: Settings): VirtualBrokers {
   const cluster = new VirtualBrokers({ brokers: [1, 2, 3, 4], controllers: [CONTROLLER] });
   for (const { id, settings } of cluster.nodes) {
     // The harness sets these on every node.
@@ -15,7 +18,17 @@ function start(controllerFile: Settings, brokerFile: Settings): Promise<VirtualB
     delete settings['min.insync.replicas'];
     Object.assign(settings, id === CONTROLLER ? controllerFile : brokerFile);
   }
-  return cluster.startAll();
+  return cluster;
+}
+
+function start(controllerFile: Settings, brokerFile: Settings): Promise<VirtualBrokers> {
+  return create(controllerFile, brokerFile).startAll();
+}
+
+async function reportedFactor(cluster: VirtualBrokers): Promise<string | null | undefined> {
+  const broker = { type: ConfigResourceType.BROKER, name: '1' };
+  const [described] = await cluster.wait(describeConfigs(cluster.admin, [broker]));
+  return described?.configs.find(({ name }) => name === 'default.replication.factor')?.value;
 }
 
 /** Creates the topic `automatic` with a Metadata request, and `requested` with a CreateTopics request. */
@@ -60,4 +73,19 @@ test("the controller's file decides what the brokers' files leave unset", async 
   );
   for (const topic of await createWithDefaults(cluster))
     assert.deepEqual(await shapeOf(cluster, topic), { partitions: 6, replicas: 2, minIsr: 2 }, topic);
+  assert.equal(await reportedFactor(cluster), '2');
+});
+
+test('a topic is not created with one replica while the brokers of a new cluster are starting', async () => {
+  const cluster = create({}, { 'offsets.topic.replication.factor': '3' });
+  await cluster.wait(Promise.all([CONTROLLER, 1].map((id) => cluster.node(id).start())));
+  const client = await cluster.connect(1);
+  const { topics } = await cluster.wait(
+    client.call(Metadata, 8, { topics: [{ name: 'automatic' }], allowAutoTopicCreation: true }),
+  );
+  assert.equal(topics[0]?.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
+  for (const id of [2, 3, 4]) await cluster.startNode(id);
+  for (const topic of await createWithDefaults(cluster))
+    assert.deepEqual(await shapeOf(cluster, topic), { partitions: 1, replicas: 3, minIsr: 2 }, topic);
+  assert.equal(await reportedFactor(cluster), '3');
 });

@@ -15,6 +15,7 @@ import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
 import type { Uuid } from '../../base/uuid.ts';
+import { EXPECTS_CLUSTER_MARKER } from '../../metadata/cluster/default-replication.ts';
 import type { NodeEndpoint } from '../../metadata/cluster/broker-registration.ts';
 import { isSameDirectories } from '../../metadata/cluster/directory-id.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
@@ -49,6 +50,8 @@ export interface BrokerLifecycleOptions {
   readonly clusterId: string;
   readonly incarnationId: Uuid;
   readonly worker: WorkerIdentity;
+  /** Whether to register with `EXPECTS_CLUSTER_MARKER`. */
+  readonly expectsCluster?: boolean;
   readonly rack: string | null;
   readonly endpoints: readonly NodeEndpoint[];
   readonly directoryIds: readonly Uuid[];
@@ -269,12 +272,13 @@ export class BrokerLifecycle implements MetadataPublisher {
 
   #registration() {
     const options = this.#options;
+    const sizeMarkers = options.expectsCluster === true ? [EXPECTS_CLUSTER_MARKER] : [];
     return {
       brokerId: options.brokerId,
       clusterId: options.clusterId,
       incarnationId: options.incarnationId,
       listeners: options.endpoints.map((endpoint) => ({ ...endpoint })),
-      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER, BALANCER_MARKER]
+      features: [...ADVERTISED_FEATURES, LOG_REPORTS_MARKER, MIRRORS_MARKER, BALANCER_MARKER, ...sizeMarkers]
         .map(({ name, minLevel, maxLevel }) => ({
           name,
           minSupportedVersion: minLevel,

@@ -8,11 +8,9 @@ import {
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
+import { CLUSTER_REPLICATION_FACTOR } from '../../metadata/cluster/default-replication.ts';
 import { machineCount } from '../../metadata/cluster/machines.ts';
 import { remoteStorageConfig } from '../../config/remote-storage.ts';
-
-/** Kafka's default replication factor for all internal topics. */
-const CLUSTER_REPLICATION_FACTOR = 3;
 
 interface ConfiguredFactor {
   readonly topic: string;

@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
+import { MAX_REPLICATION_FACTOR } from '../../metadata/cluster/default-replication.ts';
 import { ConfigResourceType, type ConfigurationsImage } from '../../metadata/configs/configurations-image.ts';
 import type { CreateTopicsRequest } from '../../protocol/messages/create-topics.ts';
 import { USE_BROKER_DEFAULT } from './topic-creation.ts';
@@ -6,8 +7,6 @@ import { USE_BROKER_DEFAULT } from './topic-creation.ts';
 type NewTopic = CreateTopicsRequest['topics'][number];
 
 const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
-/** The protocol's limit. The controller rejects it like any factor above the number of brokers. */
-const MAX_REPLICATION_FACTOR = 0x7fff;
 
 /**
  * Fills in the defaults that a broker's file sets, because the controller knows only its own file. What the

@@ -56,6 +56,7 @@ export function registerBroker(
   const existing = image.cluster.broker(request.brokerId);
   const isSameIncarnation = existing?.incarnationId === request.incarnationId;
   const worker = parseWorkerIdentity(request.brokerId, request.features);
+  if (existing === undefined && worker.workerIndex === 0) context.brokerWait.restart(nowMs);
   const registrationAt = (epoch: number): BrokerRegistration => ({
     id: request.brokerId,
     incarnationId: request.incarnationId,

@@ -76,7 +76,7 @@ test('a minimum ISR that was added to the file after bootstrap applies to new to
   assert.deepEqual(create(harness, 'orders'), [3, '2']);
 });
 
-test('a topic waits for voters that have not started, but not for dedicated controllers', () => {
+test('a combined node waits for voters that have not started, unless they turn out to be dedicated controllers', () => {
   const harness = cluster(1, {
     listeners: 'PLAINTEXT://n1:9092,CONTROLLER://n1:9093',
     'controller.quorum.voters': '1@n1:9093,2@n2:9093,3@n3:9093',
@@ -95,4 +95,31 @@ test('a topic waits for voters that have not started, but not for dedicated cont
   assert.equal(send(harness, 'orders')?.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
   for (const id of [2, 3]) register(id);
   assert.deepEqual(create(harness, 'orders'), [1, '1']);
+});
+
+test('three dedicated controllers wait for a third broker, until a minute after the last one joined', () => {
+  const dedicated = {
+    'process.roles': 'controller',
+    'node.id': '7',
+    listeners: 'CONTROLLER://n7:9093',
+    'controller.quorum.voters': '7@n7:9093,8@n8:9093,9@n9:9093',
+  };
+  const [large, small] = [cluster(1, dedicated), cluster(1, dedicated)];
+  for (const harness of [large, small]) {
+    harness.nowMs += 50_000;
+    harness.startBroker(2);
+    harness.nowMs += 50_000;
+    const { errorCode, errorMessage } = send(harness, 'orders') ?? assert.fail();
+    assert.equal(errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
+    assert.match(errorMessage ?? '', /set default\.replication\.factor.* or 1 in 10 s/);
+  }
+  large.startBroker(3);
+  assert.deepEqual(create(large, 'orders'), [3, '2']);
+  assert.deepEqual(create(small, 'pair', { replicationFactor: 2 }), [2, '1']);
+  small.nowMs += 10_000;
+  assert.deepEqual(create(small, 'orders'), [1, '1']);
+  assert.deepEqual(create(cluster(1, { ...dedicated, 'default.replication.factor': '1' }), 'orders'), [
+    1,
+    '1',
+  ]);
 });

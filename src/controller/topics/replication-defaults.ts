@@ -3,13 +3,20 @@
  * and 2, so that the loss of one machine neither loses nor blocks a write. An existing topic never gets a
  * higher minimum ISR this way, because it might then reject writes during a restart or a reassignment.
  */
+import { ErrorCode } from '../../base/errors.ts';
+import {
+  automaticReplicationFactor,
+  CLUSTER_REPLICATION_FACTOR,
+  EXPECTS_CLUSTER_MARKER,
+} from '../../metadata/cluster/default-replication.ts';
 import { machineCount } from '../../metadata/cluster/machines.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
+import { hasMarker } from '../../metadata/features/supported-features.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { MIN_INSYNC_REPLICAS } from '../configs/config-rules.ts';
 import type { ControllerContext } from '../controller-context.ts';
+import { type ApiError, apiError } from '../controller-request.ts';
 
-const REPLICATION_FACTOR = 3;
 const MIN_ISR = 2;
 
 interface TopicConfig {
@@ -17,16 +24,36 @@ interface TopicConfig {
   readonly value: string | null;
 }
 
-export function defaultReplicationFactor(context: ControllerContext): number {
+export function defaultReplicationFactor(context: ControllerContext): number | ApiError {
   const configured = context.configRules.staticReplicationFactor;
-  return configured ?? (expectedMachineCount(context) >= REPLICATION_FACTOR ? REPLICATION_FACTOR : 1);
+  if (configured !== null) return configured;
+  const factor = automaticReplicationFactor(expectedMachineCount(context));
+  if (factor > 1 || !awaitsBrokers(context)) return factor;
+  return apiError(
+    ErrorCode.INVALID_REPLICATION_FACTOR,
+    `Fewer than ${CLUSTER_REPLICATION_FACTOR} machines have registered, and more may be starting. Give the ` +
+      'topic a replication factor or set default.replication.factor. Otherwise, the default becomes ' +
+      `${CLUSTER_REPLICATION_FACTOR} when they register, or 1 in ${Math.ceil(context.brokerWait.remainingMs / 1000)} s.`,
+  );
+}
+
+/**
+ * A dedicated controller cannot know how many brokers there will be. It waits for three if its quorum, or a
+ * broker's offsets topic, is sized to survive the loss of a machine.
+ */
+function awaitsBrokers({ brokerWait, configRules, state, voterIds }: ControllerContext): boolean {
+  if (configRules.isBroker || brokerWait.remainingMs === 0) return false;
+  return (
+    voterIds().length >= CLUSTER_REPLICATION_FACTOR ||
+    [...state.image.cluster.brokers.values()].some((broker) => hasMarker(broker, EXPECTS_CLUSTER_MARKER))
+  );
 }
 
 /** Raises the cluster's default when a cluster without topics gets its third machine. */
 export function raiseDefaultMinIsr(context: ControllerContext, machineId: number): MetadataRecord[] {
   const { cluster, topics } = context.state.image;
   const isThirdMachine =
-    machineCount(cluster) === REPLICATION_FACTOR - 1 &&
+    machineCount(cluster) === CLUSTER_REPLICATION_FACTOR - 1 &&
     ![...cluster.brokers.values()].some((broker) => broker.machineId === machineId);
   const minIsr = isThirdMachine && topics.size === 0 ? missingMinIsr(context) : null;
   if (minIsr === null) return [];
@@ -43,7 +70,10 @@ export function withDefaultMinIsr(
   configs: readonly TopicConfig[],
   replicationFactor: number,
 ): readonly TopicConfig[] {
-  if (replicationFactor < REPLICATION_FACTOR || configs.some(({ name }) => name === MIN_INSYNC_REPLICAS))
+  if (
+    replicationFactor < CLUSTER_REPLICATION_FACTOR ||
+    configs.some(({ name }) => name === MIN_INSYNC_REPLICAS)
+  )
     return configs;
   const minIsr = missingMinIsr(context);
   return minIsr === null ? configs : [...configs, { name: MIN_INSYNC_REPLICAS, value: String(minIsr) }];

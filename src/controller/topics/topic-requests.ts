@@ -211,6 +211,7 @@ function* createTopic(
   const replicationFactor =
     topic.assignments[0]?.brokerIds.length ??
     (topic.replicationFactor === -1 ? defaultReplicationFactor(context) : topic.replicationFactor);
+  if (typeof replicationFactor !== 'number') return replicationFactor;
   const configs = withDefaultMinIsr(context, topic.configs, replicationFactor);
   const configRecords = setTopicConfigs(context, topic.name, configs);
   if ('errorCode' in configRecords) return configRecords;

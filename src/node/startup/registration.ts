@@ -5,6 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import { SECURITY_PROTOCOLS } from '../../config/endpoints.ts';
 import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
+import { expectsCluster } from '../../metadata/cluster/default-replication.ts';
 import type { NodeEndpoint } from '../../metadata/cluster/broker-registration.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { BoundListener } from '../../server/request-server.ts';
@@ -37,6 +38,7 @@ export function createBrokerLifecycle(context: NodeContext, options: Registratio
     clusterId: options.clusterId,
     incarnationId: randomUuid(random),
     worker: config,
+    expectsCluster: expectsCluster(config),
     rack: config.rack,
     endpoints: advertisedEndpoints(config, options.listeners),
     directoryIds: sortedIds(directories.filter(({ offline }) => !offline)),

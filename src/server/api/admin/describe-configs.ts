@@ -25,6 +25,7 @@ import { type TopicConfigDefinition, topicConfigs } from '../../../config/tables
 import { type TopicConfigName, topicConfigValue } from '../../../config/topic-config.ts';
 import { SERVER_ASSIGNORS } from '../../../config/validation/assignors.ts';
 import type { ConfigType } from '../../../config/values.ts';
+import { effectiveReplicationFactor } from '../../../metadata/cluster/default-replication.ts';
 import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -41,6 +42,8 @@ import { type LoggerServices, resolveLogLevels } from './broker-loggers.ts';
 import { remoteStorageConfig } from '../../../config/remote-storage.ts';
 import { remoteLogMetadataConfigs } from '../../../config/tables/remote-log-metadata.ts';
 import { REMOTE_METADATA_REPLICATION_FACTOR } from '../../../protocol/internal-replication-factors.ts';
+
+const DEFAULT_REPLICATION_FACTOR = 'default.replication.factor';
 
 /** The wire type of a config that has no definition. */
 const UNKNOWN_TYPE = 0;
@@ -161,6 +164,8 @@ class ConfigDescriber {
     return this.#buildResult(resource, names, (name) => {
       if (name === REMOTE_METADATA_REPLICATION_FACTOR && remoteReplicas !== undefined)
         return this.#describeRemoteReplicas(String(remoteReplicas));
+      if (name === DEFAULT_REPLICATION_FACTOR && !this.#config.isSet(name))
+        return this.#describeDefaultReplicas();
       const synonyms = this.#synonyms.of(name);
       const builtIn = brokerConfigByName(name);
       const isAlwaysListed =
@@ -171,6 +176,15 @@ class ConfigDescriber {
       const value = text && redactUrls(text);
       return { name, value, definition: brokerConfigDefinition(name), synonyms, readOnly: isReadOnly(name) };
     });
+  }
+
+  /** If this node's file has no value, the controllers decide. */
+  #describeDefaultReplicas(): DescribedConfig {
+    const name = DEFAULT_REPLICATION_FACTOR;
+    const { cluster } = this.#services.metadataCache.image;
+    const value = String(effectiveReplicationFactor(this.#config, cluster));
+    const synonyms = [{ name, value, source: ConfigSource.DEFAULT }];
+    return { name, value, definition: brokerConfigDefinition(name), synonyms, readOnly: true };
   }
 
   /** All other plugin settings are hidden, as in Kafka. `topics reassign --internal` needs this one. */
