@@ -310,7 +310,9 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   /** The virtual disk has no permissions. */
-  restrictAccess(): void {}
+  restrictAccess(): null {
+    return null;
+  }
 
   lock(path: string): DiskLock {
     const node = this.tree.find(path) ?? this.tree.createFile(path, this.wallMs);

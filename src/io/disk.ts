@@ -305,10 +305,12 @@ export interface Disk {
   lock(path: string): DiskLock;
   /**
    * Revokes the access of other users to the entries of a directory that Kafka or an earlier release wrote.
-   * It does nothing unless they have access to the file `marker`, which it changes last.
+   * It does nothing unless they have access to the file `marker`, which it changes last. If an entry
+   * belongs to another user, it closes the directory itself.
+   * @returns a path that is still open to other users, or null
    * @throws DiskError
    */
-  restrictAccess(directory: string, marker: string): void;
+  restrictAccess(directory: string, marker: string): string | null;
   /**
    * Runs `work` in a mode where `DiskFile.read` throws `ColdRead` instead of blocking, as far as the
    * implementation can detect page cache misses. The caller should retry once the data is loaded. Calls must

@@ -122,8 +122,8 @@ export abstract class ForwardingDisk implements Disk {
     return this.disk.lock(path);
   }
 
-  restrictAccess(directory: string, marker: string): void {
-    this.disk.restrictAccess(directory, marker);
+  restrictAccess(directory: string, marker: string): string | null {
+    return this.disk.restrictAccess(directory, marker);
   }
 
   nonBlocking<T>(work: () => T): T {

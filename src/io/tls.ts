@@ -67,8 +67,11 @@ export interface TlsEndpoint<Settings extends TlsSettings> {
   /** Rereads the keys and passwords that come from config providers. Called whenever files are checked. */
   refresh?(): void;
   readonly report: TlsReport;
-  /** Settings to try, in order, if the initial `settings()` cannot be loaded. */
-  fallbacks?(): readonly Settings[];
+  /**
+   * Settings to try, in order, if the initial `settings()` cannot be loaded. If the first that loads has a
+   * `refusal`, loading fails with that explanation.
+   */
+  fallbacks?(): readonly { readonly settings: Settings; readonly refusal: string | null }[];
   /**
    * Called once the stores are loaded.
    * @param validate checks later changes

@@ -42,6 +42,7 @@ export async function openNodeDirectories(
     newClusterId: id,
     formatIfBlank: config.get('odradek.auto.format'),
     wereFormatted,
+    acceptsExposure: config.get('odradek.accept.world.readable.data'),
     essentialPath: metadataLogDir,
   };
   const directories = await new Promise<LogDirectory[]>((resolve, reject) => {

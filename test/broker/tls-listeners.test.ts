@@ -127,6 +127,18 @@ test('a dynamic password can come from a config provider, and a missing dynamic 
   assert.ok(env.lines.some(isEvent('tls.dynamic_config_invalid')));
 });
 
+test('a missing dynamic truststore prevents startup, unless the static one is accepted', async (t) => {
+  const { env, settings, broker, write, alter } = await open(t);
+  const path = write('next-ca.pem', createCa('next', 1).certificate);
+  assert.equal((await alter({ 'ssl.truststore.location': path })).errorCode, 0);
+  await broker.close();
+  rmSync(path);
+  await assert.rejects(env.start(settings), /next-ca\.pem.*odradek\.accept\.static\.tls=true/);
+  assert.ok(
+    await presentsCertificate(await env.start({ ...settings, 'odradek.accept.static.tls': 'true' }), first),
+  );
+});
+
 test('an error about a dynamic keystore or truststore does not reveal resolved config provider values', async (t) => {
   const { write, alter } = await open(t);
   const secrets = write('secrets', 'long=hunter2\nshort=@#');

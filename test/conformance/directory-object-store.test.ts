@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import {
+  chmodSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -8,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -87,6 +89,21 @@ test('the root is neither created nor escaped', async (t) => {
   for (const key of ['../x', 'a/../../x', `${parent}/x`, './x', 'a//x', 'a\0/x'])
     await failAll(key, 'denied');
   assert.deepEqual(readdirSync(parent, { recursive: true }), ['root']);
+});
+
+test('the first write closes the root to other users, unless all users share it', ON_LINUX, async (t) => {
+  for (const [before, after] of [
+    [0o755, 0o750],
+    [0o1777, 0o1777],
+  ] as const) {
+    const config = createRoot(t);
+    chmodSync(config.root, before);
+    const store = openStore(t, config);
+    await store.list('');
+    assert.equal(statSync(config.root).mode & 0o7777, before);
+    await store.put('a/b', CONTENT);
+    assert.equal(statSync(config.root).mode & 0o7777, after);
+  }
 });
 
 test('processes that put and delete in one directory lose no object and leave no directory', async (t) => {

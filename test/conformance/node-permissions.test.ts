@@ -3,9 +3,14 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import test from 'node:test';
+import test, { type TestContext } from 'node:test';
+import { nullLogger } from '../../src/base/logger.ts';
 import { loadAddon } from '../../src/io/node/addon/loader.ts';
+import { restrictTree } from '../../src/io/node/disk/permissions.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
+import { restrictDirectory } from '../../src/log/directory/directory-ownership.ts';
+import { openLogDirectories } from '../../src/log/directory/open-directories.ts';
+import { formatMetaProperties } from '../../src/log/directory/meta-properties.ts';
 
 const addonUnavailableReason = loadAddon().reason;
 
@@ -43,3 +48,73 @@ for (const prefer of ['addon', 'portable'] as const) {
     });
   }
 }
+
+const AS_ROOT = { skip: process.geteuid?.() !== 0 };
+const NODE_USER = 65_534;
+const CLUSTER_ID = '5L6g3nShT-eMCtK--X86sw';
+
+/** Creates a log directory as Kafka leaves it: open to all users. */
+function openDirectory(t: TestContext) {
+  const root = fs.mkdtempSync(join(tmpdir(), 'odradek-permissions-'));
+  const ports = createPorts({ prefer: 'portable' });
+  t.after(async () => {
+    await new Promise<void>((done) => ports.disk.close(done));
+    fs.rmSync(root, { recursive: true, force: true });
+  });
+  const [meta, log] = [join(root, 'meta.properties'), join(root, 'orders-0')];
+  fs.writeFileSync(meta, formatMetaProperties({ clusterId: CLUSTER_ID, nodeId: 1, directoryId: CLUSTER_ID }));
+  fs.mkdirSync(log);
+  for (const path of [root, meta, log]) fs.chmodSync(path, 0o755);
+  const openPaths = () => [root, meta, log].filter((path) => (fs.statSync(path).mode & 0o007) !== 0);
+  return { ports, root, meta, log, openPaths };
+}
+
+function asNodeUser(work: () => void): void {
+  process.seteuid?.(NODE_USER);
+  try {
+    work();
+  } finally {
+    process.seteuid?.(0);
+  }
+}
+
+test('a directory is closed to other users only once it is locked and known to be ours', async (t) => {
+  const { ports, root, meta, log, openPaths } = openDirectory(t);
+  const open = (nodeId: number) =>
+    new Promise((done) => {
+      const options = { paths: [root], nodeId, clusterId: null, formatIfBlank: false };
+      openLogDirectories({ ...ports, logger: nullLogger }, options, (error, directories) => {
+        for (const directory of directories) directory.release();
+        done(error?.code);
+      });
+    });
+  const lock = ports.disk.lock(join(root, '.lock'));
+  assert.equal(await open(1), 'DIRECTORY_LOCKED');
+  lock.release();
+  assert.equal(await open(2), 'DIRECTORY_MISMATCH');
+  assert.deepEqual(openPaths(), [root, meta, log]);
+  assert.equal(await open(1), undefined);
+  assert.deepEqual(openPaths(), [root]);
+});
+
+test("another user's log is closed through its directory, or else prevents startup", AS_ROOT, (t) => {
+  const { ports, root, meta, log, openPaths } = openDirectory(t);
+  fs.chownSync(meta, NODE_USER, 0);
+  asNodeUser(() => {
+    assert.throws(() => restrictDirectory(ports.disk, root, false), {
+      code: 'DIRECTORY_EXPOSED',
+      message: /orders-0 is open to all users.*odradek\.accept\.world\.readable\.data=true/,
+    });
+    restrictDirectory(ports.disk, root, true);
+  });
+  fs.chownSync(root, NODE_USER, 0);
+  asNodeUser(() => restrictDirectory(ports.disk, root, false));
+  assert.deepEqual(openPaths(), [meta, log]);
+});
+
+test("a store whose root is another user's is closed through its entries", AS_ROOT, (t) => {
+  const { root, meta, log, openPaths } = openDirectory(t);
+  fs.chownSync(log, NODE_USER, 0);
+  asNodeUser(() => restrictTree(root));
+  assert.deepEqual(openPaths(), [root, meta]);
+});

@@ -14,10 +14,27 @@ export const MAX_WORKERS = 64;
 
 /** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {
+  'odradek.accept.bitnami.password': list({
+    default: '',
+    importance: 'LOW',
+    doc: 'SCRAM users that may log in with the well-known password "bitnami".',
+  }),
+  'odradek.accept.static.tls': boolean({
+    default: false,
+    importance: 'LOW',
+    doc:
+      'Whether a node whose dynamic truststore, TLS protocols or cipher suites cannot be loaded may start ' +
+      'with the static ones.',
+  }),
   'odradek.accept.unused.volume': boolean({
     default: false,
     importance: 'LOW',
     doc: 'Whether a new node in the container image may store data outside the data volume that is mounted for it.',
+  }),
+  'odradek.accept.world.readable.data': boolean({
+    default: false,
+    importance: 'LOW',
+    doc: 'Whether a node may start although it cannot revoke the access of other users to a log directory.',
   }),
   'odradek.admin.host': string({
     default: '127.0.0.1',

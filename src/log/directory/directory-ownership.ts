@@ -38,13 +38,12 @@ function parentOf(path: string): string {
 }
 
 /**
- * Acquires the directory's lock file, and closes its contents to other users.
+ * Acquires the directory's lock file.
  * @throws BrokerError `DIRECTORY_LOCKED` if the lock is already held
  * @throws DiskError
  */
 export function lockDirectory(disk: Disk, path: string): DiskLock {
   try {
-    disk.restrictAccess(path, META_PROPERTIES_FILE);
     return disk.lock(`${path}/${LOCK_FILE}`);
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
@@ -52,6 +51,21 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
       cause: error,
     });
   }
+}
+
+/**
+ * Closes the contents of a locked directory to other users.
+ * @throws BrokerError `DIRECTORY_EXPOSED` if they keep their access, unless `acceptsExposure`
+ * @throws DiskError
+ */
+export function restrictDirectory(disk: Disk, path: string, acceptsExposure: boolean): void {
+  const exposed = disk.restrictAccess(path, META_PROPERTIES_FILE);
+  if (exposed === null || acceptsExposure) return;
+  throw new BrokerError(
+    'DIRECTORY_EXPOSED',
+    `${exposed} is open to all users, and this user cannot change that: run "chmod o-rwx" on ${path} as ` +
+      'its owner, or set odradek.accept.world.readable.data=true',
+  );
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   lockDirectory,
   createDirectoryDurably,
   readMetaProperties,
+  restrictDirectory,
   unreadableDirectoryError,
 } from './directory-ownership.ts';
 import { CLEAN_SHUTDOWN_FILE, META_PROPERTIES_FILE, METADATA_LOG_DIRECTORY } from './file-names.ts';
@@ -37,6 +38,8 @@ export interface OpenDirectoriesOptions {
   readonly formatIfBlank: boolean;
   /** Whether all directories have been formatted, so that a missing or blank one means a failed disk. */
   readonly wereFormatted?: boolean;
+  /** `odradek.accept.world.readable.data`. */
+  readonly acceptsExposure?: boolean;
   /**
    * The only directory in which a disk error is fatal; others are opened offline instead, unless file
    * descriptors ran out. If omitted, every disk error is fatal.
@@ -52,7 +55,7 @@ export type OpenDirectoriesCallback = (error: BrokerError | null, directories: L
  * removed, so that a later crash is detected.
  *
  * Errors: `DIRECTORY_LOCKED`, `DIRECTORY_NOT_FORMATTED`, `DIRECTORY_NOT_EMPTY`, `DIRECTORY_MISMATCH`,
- * `DIRECTORY_UNREADABLE`, `TOO_MANY_FILES`.
+ * `DIRECTORY_UNREADABLE`, `DIRECTORY_EXPOSED`, `TOO_MANY_FILES`.
  */
 export function openLogDirectories(
   environment: LogEnvironment,
@@ -105,14 +108,7 @@ function* openAll(
         directoryId,
       });
     try {
-      // Format a blank directory, or upgrade a file that has version 0 or no directory ID.
-      if (meta?.version !== 1 || meta.directoryId === null) {
-        const text = formatMetaProperties({ clusterId, nodeId: options.nodeId, directoryId });
-        const error = yield* awaitDisk((done) =>
-          disk.replaceFile(`${path}/${META_PROPERTIES_FILE}`, Buffer.from(text), done),
-        );
-        if (error !== null) throw error;
-      }
+      yield* prepareDirectory(disk, options, path, meta, { clusterId, nodeId: options.nodeId, directoryId });
       const marker = yield* consumeCleanShutdownMarker(environment, path);
       const wasRebooted = !marker.hadCleanShutdown && mayHaveLostWrites(disk, path);
       // After a crash, the previous boot ID must be kept until the logs are recovered.
@@ -140,6 +136,26 @@ function* openAll(
     directories.push(offlineDirectory(path, clusterId, locks.get(path), cause));
   }
   return directories;
+}
+
+/** Closes a directory to other users, and writes `meta.properties` if it is missing or outdated. */
+function* prepareDirectory(
+  disk: LogEnvironment['disk'],
+  { acceptsExposure = false }: OpenDirectoriesOptions,
+  path: string,
+  meta: MetaProperties | null,
+  identity: Parameters<typeof formatMetaProperties>[0],
+): Steps<void> {
+  // This comes first, because a rewritten file would hide that the directory was open.
+  if (meta !== null) restrictDirectory(disk, path, acceptsExposure);
+  if (meta?.version === 1 && meta.directoryId !== null) return;
+  const content = Buffer.from(formatMetaProperties(identity));
+  const error = yield* awaitDisk((done) =>
+    disk.replaceFile(`${path}/${META_PROPERTIES_FILE}`, content, done),
+  );
+  if (error !== null) throw error;
+  // The file system may have no permissions.
+  if (meta === null) restrictDirectory(disk, path, acceptsExposure);
 }
 
 /** @throws BrokerError if the directory has data but no `meta.properties` */

@@ -15,6 +15,7 @@ import { createAccountLookup } from './scram-accounts.ts';
 import { type AccountLookup, ScramServer } from './scram-server.ts';
 import { DelegationTokenKeys } from './delegation-token-keys.ts';
 import type { ServerMechanism } from './server-mechanism.ts';
+import { ACCEPT_BITNAMI_PASSWORD, refuseWellKnownPassword } from './well-known-password.ts';
 
 /** A SASL mechanism that is enabled on a listener. */
 export interface EnabledMechanism {
@@ -72,7 +73,9 @@ export function createListenerSasl(
   }
   const secretKey = config.get('delegation.token.secret.key');
   const tokenKeys = secretKey === null ? null : new DelegationTokenKeys(ports.secrets, secretKey.reveal());
-  const dependencies = { ports, accounts: createAccountLookup(ports, image, tokenKeys), keySetHost };
+  const stored = createAccountLookup(ports, image, tokenKeys);
+  const accounts = refuseWellKnownPassword(ports.secrets, stored, config.get(ACCEPT_BITNAMI_PASSWORD));
+  const dependencies = { ports, accounts, keySetHost };
   return {
     mechanisms: new Map(
       names.map((name) => {

@@ -15,6 +15,11 @@ export interface ScramCredential {
 export interface ScramAccount {
   readonly credential: ScramCredential;
   readonly identity: Identity;
+  /**
+   * Yields the reason to refuse the login, or null. It runs only after a valid proof, so that its duration
+   * tells nothing to a client without the password.
+   */
+  readonly checkLogin?: (done: (refusal: string | null) => void) => void;
 }
 
 /** The part of a credential that the server reveals to the client. */
@@ -83,8 +88,11 @@ export class ScramServer implements ServerMechanism {
 
   step(token: Buffer, done: (step: ServerStep) => void): void {
     const text = token.toString();
-    if (this.#challenge === null) this.#handleClientFirst(text, done);
-    else done(this.#handleClientFinal(text, this.#challenge));
+    if (this.#challenge === null) return this.#handleClientFirst(text, done);
+    const step = this.#handleClientFinal(text, this.#challenge);
+    const checkLogin = this.#challenge.account?.checkLogin;
+    if (step.kind !== 'complete' || checkLogin === undefined) return done(step);
+    return checkLogin((refusal) => done(refusal === null ? step : rejected(refusal)));
   }
 
   #handleClientFirst(text: string, done: (step: ServerStep) => void): void {

@@ -6,13 +6,18 @@ import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { ScramClient } from './scram-client.ts';
 import { type AccountLookup, ScramServer } from './scram-server.ts';
 import type { ServerStep } from './server-mechanism.ts';
+import { refuseWellKnownPassword } from './well-known-password.ts';
 
 const [SHA_256, SHA_512] = SCRAM_MECHANISMS as readonly [ScramMechanism, ScramMechanism];
 const SALT = Buffer.from('salt of anna');
 
-/** Returns a lookup with a single user whose password is `anna-secret`. */
-async function accounts(mechanism: ScramMechanism, user = 'anna'): Promise<AccountLookup> {
-  const salted = await saltPassword(nodeSecrets, mechanism.hash, 'anna-secret', {
+/** Returns a lookup with a single user. */
+async function accounts(
+  mechanism: ScramMechanism,
+  user = 'anna',
+  password = 'anna-secret',
+): Promise<AccountLookup> {
+  const salted = await saltPassword(nodeSecrets, mechanism.hash, password, {
     salt: SALT,
     iterations: 4096,
   });
@@ -41,7 +46,7 @@ const respondTo = (client: SaslClient, challenge: Buffer) =>
 async function exchange(server: ScramServer, client: SaslClient): Promise<ServerStep | Error> {
   let token = client.initialResponse();
   for (;;) {
-    const step = runStep(server, token);
+    const step = await new Promise<ServerStep>((done) => server.step(token, done));
     if (step.kind === 'rejected' || step.kind === 'aborted') return step;
     const response = await respondTo(client, step.token ?? assert.fail('SCRAM ends with a server token'));
     if (response instanceof Error) return response;
@@ -58,6 +63,27 @@ test('a correct password authenticates with both mechanisms, even if the usernam
     const step = await exchange(server, client);
     assert.ok(!(step instanceof Error) && step.kind === 'complete', JSON.stringify(step));
     assert.equal(step.identity.principal, `User:${user}`);
+  }
+});
+
+test("Bitnami's default password is refused, unless it is accepted for that user", async () => {
+  for (const mechanism of SCRAM_MECHANISMS) {
+    const logIn = async (stored: string, password: string, acceptedUsers: string[]) => {
+      const lookup = refuseWellKnownPassword(
+        nodeSecrets,
+        await accounts(mechanism, 'user', stored),
+        acceptedUsers,
+      );
+      const client = new ScramClient(nodeSecrets, mechanism, { user: 'user', password, isToken: false });
+      return JSON.stringify(await exchange(new ScramServer(nodeSecrets, mechanism, lookup), client));
+    };
+    assert.match(
+      await logIn('bitnami', 'bitnami', ['other']),
+      /"rejected".*odradek users.*odradek\.accept\.bitnami\.password/,
+    );
+    assert.match(await logIn('bitnami', 'guess', []), /"rejected","message":null/);
+    assert.match(await logIn('bitnami', 'bitnami', ['user']), /"complete"/);
+    assert.match(await logIn('own', 'own', []), /"complete"/);
   }
 });
 

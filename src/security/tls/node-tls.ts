@@ -22,6 +22,11 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type TlsReader, tlsSettings } from './tls-settings.ts';
 
+const ACCEPT_STATIC_TLS = 'odradek.accept.static.tls';
+const STATIC_TLS_REFUSAL =
+  'The static TLS configuration may accept peers that the dynamic one rejects; restore the dynamic one, ' +
+  `or set ${ACCEPT_STATIC_TLS}=true to start without it`;
+
 /** Rate limit for repeated log messages about peers. */
 const PEER_LOG_LIMIT = { maxPerInterval: 10, intervalMs: 10_000 };
 
@@ -135,9 +140,12 @@ export class NodeTls implements MetadataPublisher {
       // their static values, so a dynamic ssl.client.auth=required stays in effect.
       fallbacks: () => {
         const { keyStore, trustStore, protocols, cipherSuites } = read(this.#config);
-        return [{ keyStore }, { trustStore }, { keyStore, trustStore, protocols, cipherSuites }].map(
-          (staticSettings) => ({ ...settings(), ...staticSettings }),
-        );
+        const refusal = this.#config.get(ACCEPT_STATIC_TLS) ? null : STATIC_TLS_REFUSAL;
+        return [
+          { settings: { ...settings(), keyStore }, refusal: null },
+          { settings: { ...settings(), trustStore }, refusal },
+          { settings: { ...settings(), keyStore, trustStore, protocols, cipherSuites }, refusal },
+        ];
       },
       onLoaded: (validate, expiresAtMs) => {
         if (side === 'server') this.#certificateExpiries.set(listener, expiresAtMs);

@@ -73,3 +73,10 @@ test('mounted keystores require client certificates by default, and need a trust
   });
   assert.throws(() => imageSettings(env, { [KEYSTORE]: '' }), /needs kafka\.truststore\.jks/);
 });
+
+test('the well-known password is accepted only for the users whose variable has it', () => {
+  const accepted = (env: Record<string, string>) =>
+    imageSettings(env).settings.get('odradek.accept.bitnami.password')?.text;
+  assert.equal(accepted(USERS), undefined);
+  assert.equal(accepted({ ...SASL, KAFKA_CLIENT_USERS: 'a,b', KAFKA_CLIENT_PASSWORDS: 'own,bitnami' }), 'b');
+});

@@ -60,6 +60,12 @@ export function bitnamiSettings(sources: ProviderSources, userSettings: Settings
     });
   }
   if (problems.size > 0) throw configError([...problems]);
+  // A variable with the well-known password is the operator's own choice.
+  const chosen = entries
+    .flatMap(({ accepted }) => accepted)
+    .flatMap(({ name, password }) => (password === 'bitnami' ? name : []));
+  if (chosen.length > 0)
+    settings.set('odradek.accept.bitnami.password', { text: [...new Set(chosen)].join(), origin: ORIGIN });
   return settings;
 }
 

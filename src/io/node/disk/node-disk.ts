@@ -206,8 +206,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
     return registerLock(registry, `${dev}:${ino}`, lock);
   }
 
-  restrictAccess(directory: string, marker: string): void {
-    this.#withDescriptor(directory, 'restrict access to', () => restrictAccess(directory, marker));
+  restrictAccess(directory: string, marker: string): string | null {
+    return this.#withDescriptor(directory, 'restrict access to', () => restrictAccess(directory, marker));
   }
 
   nonBlocking<T>(work: () => T): T {

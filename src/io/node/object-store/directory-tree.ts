@@ -1,7 +1,7 @@
 import { type FileHandle, mkdir, open, readdir, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
 import { ObjectStoreError } from '../../object-store.ts';
-import { DIRECTORY_MODE, FILE_MODE } from '../disk/permissions.ts';
+import { DIRECTORY_MODE, FILE_MODE, restrictTree } from '../disk/permissions.ts';
 import { systemCode } from '../system-code.ts';
 
 export const PARTIAL_SUFFIX = '.partial-upload';
@@ -19,6 +19,7 @@ export function isMissing(error: unknown): boolean {
  */
 export class DirectoryTree {
   readonly root: string;
+  #isRestricted = false;
 
   constructor(root: string) {
     this.root = resolve(root);
@@ -44,11 +45,12 @@ export class DirectoryTree {
     throw new ObjectStoreError('no-bucket', `Remote storage directory ${this.root} does not exist`);
   }
 
-  /** Creates a file and its directories, but never the root. */
+  /** Creates a file and its directories, but never the root. The first closes the store to other users. */
   async create(path: string): Promise<FileHandle> {
     for (let attempt = 1; ; attempt++) {
       try {
         if (attempt > 1) await this.#makeDirectory(dirname(path));
+        if (!this.#isRestricted) await this.#restrict();
         return await open(path, 'wx', FILE_MODE);
       } catch (error) {
         if (attempt === MAX_CREATE_ATTEMPTS) throw error;
@@ -94,6 +96,13 @@ export class DirectoryTree {
       else if (key > afterKey) yield key;
     }
     if (parent !== '') yield parent;
+  }
+
+  async #restrict(): Promise<void> {
+    // A hung or missing mount fails here, before the synchronous calls.
+    await stat(this.root);
+    restrictTree(this.root);
+    this.#isRestricted = true;
   }
 
   async #makeDirectory(path: string): Promise<void> {

@@ -83,14 +83,15 @@ export class ReloadingContext<Settings extends TlsSettings> {
 
   /**
    * Loads the current settings, or else the first usable fallback. A stored dynamic config cannot be
-   * corrected while the node is down, so it must not prevent startup.
+   * corrected while the node is down, so there must be a way to start without it.
    */
   #loadInitial(): LoadedContext<Settings> {
     const configured = this.#tryLoad(this.#lastSettings);
     if (!(configured instanceof BrokerError)) return configured;
-    for (const settings of this.#endpoint.fallbacks?.() ?? []) {
+    for (const { settings, refusal } of this.#endpoint.fallbacks?.() ?? []) {
       const loaded = this.#tryLoad(settings);
       if (loaded instanceof BrokerError) continue;
+      if (refusal !== null) throw new BrokerError('TLS_INVALID', `${configured.message}. ${refusal}`);
       this.#endpoint.report(
         'warn',
         'Failed to load the dynamic TLS configuration; using the static configuration',
