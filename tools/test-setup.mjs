@@ -9,6 +9,8 @@ import './exit-after-tests.mjs';
 const seeded = new URL('./seeded-fast-check.ts', import.meta.url).href;
 
 disableFastApiCalls();
+// Child processes inherit this, so a CLI reaches only a registry that its test names.
+process.env.ODRADEK_SCHEMA_REGISTRY_URL = 'none';
 
 // Skip the parent process of the test runner, which has no tests.
 if (process.env.NODE_TEST_CONTEXT !== undefined) {

@@ -350,7 +350,7 @@ export async function runSteps(steps: readonly Step[], checkout: string): Promis
       const { code, stdout } = await run(process.execPath, args, {
         timeoutMs: TIMEOUT_MS,
         cwd: path,
-        env: { HOME: path, XDG_CONFIG_HOME: path },
+        env: { HOME: path, XDG_CONFIG_HOME: path, ODRADEK_SCHEMA_REGISTRY_URL: registry.registryUrl },
         expectCodes: 'any',
         ...stdin,
       });

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
+import process from 'node:process';
 import { test } from 'node:test';
 import { redactValue } from '../profile/client-properties.ts';
-import { connectRegistry } from './registry-connection.ts';
+import { connectRegistry, isRegistryNamed, usesDefaultRegistry } from './registry-connection.ts';
 
-test('the default registry is used only with a local cluster', () => {
+test('the default registry is used only with a local cluster', (t) => {
+  const { env } = process;
+  t.after(() => (process.env = env));
+  process.env = { ...env, ODRADEK_SCHEMA_REGISTRY_URL: '' };
   // Creating a client sends no request.
   const connect = (address: string, extra = {}): unknown =>
     connectRegistry({ bootstrapServer: [address], timeout: '1s', ...extra });
@@ -13,6 +17,12 @@ test('the default registry is used only with a local cluster', () => {
     /no schema registry is configured .* kafka\.invalid:9092/,
   );
   connect('kafka.invalid:9092', { schemaRegistryUrl: 'https://registry.invalid' });
+});
+
+test('the URL none, which every test inherits, selects no registry', async () => {
+  const flags = { bootstrapServer: ['localhost'], timeout: '1s' };
+  assert.deepEqual([isRegistryNamed(flags), usesDefaultRegistry(flags)], [false, false]);
+  await assert.rejects(connectRegistry(flags).subjects(), /No schema registry is configured/);
 });
 
 test("a profile is shown without the credentials in a registry's URL", () => {

@@ -18,6 +18,8 @@ import { DEFAULT_REGISTRY_URL, type RegistryFlags } from './registry-options.ts'
 
 const URL_PROPERTY = 'schema.registry.url';
 const URL_ENV_VAR = 'ODRADEK_SCHEMA_REGISTRY_URL';
+/** In place of a URL, this rules out the default registry too. */
+const NO_REGISTRY = 'none';
 const CREDENTIALS_SOURCE = 'basic.auth.credentials.source';
 const USER_INFO = 'basic.auth.user.info';
 const CA_PROPERTIES = ['schema.registry.ssl.ca.location', 'schema.registry.ssl.truststore.location'];
@@ -28,6 +30,12 @@ const CA_PROPERTIES = ['schema.registry.ssl.ca.location', 'schema.registry.ssl.t
  */
 export function connectRegistry(flags: RegistryFlags): RegistryClient {
   const { urls, properties } = resolveRegistry(flags);
+  if (urls === NO_REGISTRY)
+    return new RegistryClient(() =>
+      Promise.reject(
+        new RegistryError(503, 503, 'No schema registry is configured; use --schema-registry-url'),
+      ),
+    );
   const timeoutMs = parseTimeoutMs(flags);
   const options = { authorization: authorizationOf(properties), ca: readCa(properties) };
   const transports = (urls ?? defaultUrl(flags))
@@ -45,7 +53,12 @@ export function connectRegistry(flags: RegistryFlags): RegistryClient {
 
 /** Whether the user has named a registry, as opposed to the default one, which need not exist. */
 export function isRegistryNamed(flags: RegistryFlags): boolean {
-  return resolveRegistry(flags).urls !== null;
+  const { urls } = resolveRegistry(flags);
+  return urls !== null && urls !== NO_REGISTRY;
+}
+
+export function usesDefaultRegistry(flags: RegistryFlags): boolean {
+  return resolveRegistry(flags).urls === null && findRemoteAddress(flags) === undefined;
 }
 
 /**
@@ -80,13 +93,17 @@ function resolveRegistry(flags: RegistryFlags): {
 
 /** A local registry's IDs mean nothing on a remote cluster, and it must not get that cluster's password. */
 function defaultUrl(flags: RegistryFlags): string {
-  const remote = resolveConnectionProperties(flags).bootstrap.find(
-    (address) => !isLoopback(address.replaceAll(/^\[|\]?:\d+$/g, '')),
-  );
+  const remote = findRemoteAddress(flags);
   if (remote === undefined) return DEFAULT_REGISTRY_URL;
   throw new UsageError(
     `no schema registry is configured for the cluster at ${remote}; use --schema-registry-url, or set ` +
       `${URL_PROPERTY} in its profile`,
+  );
+}
+
+function findRemoteAddress(flags: RegistryFlags): string | undefined {
+  return resolveConnectionProperties(flags).bootstrap.find(
+    (address) => !isLoopback(address.replaceAll(/^\[|\]?:\d+$/g, '')),
   );
 }
 

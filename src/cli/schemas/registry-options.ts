@@ -17,7 +17,7 @@ export function withRegistryOptions(command: Command): Command {
   return command
     .option(
       '--schema-registry-url <url>',
-      `schema registry to use (default: schema.registry.url from the profile, or ${DEFAULT_REGISTRY_URL})`,
+      `schema registry to use, or none (default: schema.registry.url from the profile, or ${DEFAULT_REGISTRY_URL})`,
     )
     .on('option:property', (text: string) => {
       if (!REGISTRY_PROPERTY.test(text)) return;
