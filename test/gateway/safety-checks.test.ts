@@ -102,6 +102,27 @@ test('the HTTP API refuses a harmful change unless it is forced', async () => {
   await api.ok(Empty, 'DELETE /topics/table');
 });
 
+test('a change of cleanup.policy is refused if the topic has records that it endangers', async () => {
+  const cases: [string, Pick<ProposedChange, 'set' | 'unset'>, RegExp | null][] = [
+    ['compact', { set: { 'cleanup.policy': 'delete' } }, /Without compact/],
+    ['compact', { unset: ['cleanup.policy'] }, /Without compact/],
+    ['compact', { set: { 'cleanup.policy': 'compact,delete' } }, /retention could delete the only value/],
+    ['compact,delete', { set: { 'cleanup.policy': 'compact' } }, null],
+    ['delete', { set: { 'cleanup.policy': 'compact' } }, /all but the latest value/],
+  ];
+  for (const [i, [policy, change, refusal]] of cases.entries()) {
+    const name = `policy-${i}`;
+    const request = `PATCH /topics/${name}/configs`;
+    await api.ok(Empty, 'POST /topics', { name, partitionCount: 1, configs: { 'cleanup.policy': policy } });
+    assert.equal(await risks(name, { action: 'alter-configs', ...change }), '', 'without records');
+    await cluster.produce(name, { key: 'k', value: 'v' });
+    if (refusal !== null)
+      await api.fails(new RegExp(`^409 UNSAFE_CHANGE.*${refusal.source}.*force=true`), request, change);
+    await api.ok(Empty, `${request}?force=${refusal !== null}`, change);
+    await api.ok(Empty, `DELETE /topics/${name}`);
+  }
+});
+
 test('the CLI refuses the same changes even with --yes, and warns about the other risks', async () => {
   for (const topic of ['_schemas', 'logs']) await cluster.produce(topic, { key: 'k', value: 'v' });
   const cases: [string, number, RegExp][] = [
@@ -118,6 +139,11 @@ test('the CLI refuses the same changes even with --yes, and warns about the othe
     ['topics trim _schemas --all --yes', 1, /Deleting its records deletes schemas.*--force/],
     ['topics delete contracts --yes', 1, /deletes every schema.*--force/],
     ['topics alter logs -p 9 -c cleanup.policy=compact', 1, /logs is compacted.*--force/],
+    ['topics alter logs --append-config cleanup.policy=compact', 1, /each key in logs, .*--force/],
+    ['configs alter broker default -c log.cleanup.policy=compact', 1, /each key in logs, .*--force/],
+    ['kafka-configs --alter --topic logs --add-config cleanup.policy=compact', 0, /^Warning: Compaction/],
+    ['configs alter topic logs --subtract-config cleanup.policy=compact', 1, /Without compact.*--force/],
+    ['topics alter logs -d cleanup.policy --force', 0, /^Warning: Without compact/],
     ['kafka-topics --alter --topic _schemas --partitions 6', 1, /cannot start.*topics alter --force/],
     [
       'kafka-configs --alter --topic _schemas --add-config cleanup.policy=delete',
@@ -191,13 +217,33 @@ test('permissions are reported without Describe on the cluster, and checking the
   }
   await producer.commit();
   await limited.ok(Empty, 'POST /topics', { name: 'mine' });
-  assert.equal(
-    await risks('orders', { action: 'alter-configs', set: { [MIN_ISR]: '2' } }, limited),
-    'CHECK_FAILED',
+  assert.partialDeepStrictEqual(
+    await limited.ok(ChangeRisks, 'POST /topics/orders/risks', {
+      action: 'alter-configs',
+      set: { [MIN_ISR]: '2' },
+    }),
+    { risks: [{ code: 'CHECK_FAILED', isBlocking: true }] },
   );
   assert.partialDeepStrictEqual((await limited.ok(GroupDetail, 'GET /group?groupId=billing')).backlogs, [
     { timeLagMs: null, error: { code: 'TOPIC_AUTHORIZATION_FAILED' } },
   ]);
+});
+
+test('a check that an ACL denies refuses the change, unless it could not have refused it', async (t) => {
+  const { api: limited } = await startRestricted(
+    t,
+    ['hidden'],
+    [
+      ['topic', 'hidden', 'ALTER_CONFIGS'],
+      ['topic', 'mine', 'CREATE'],
+    ],
+  );
+  for (const set of [{ [MIN_ISR]: '2' }, { 'cleanup.policy': 'compact' }])
+    await limited.fails(/^409 UNSAFE_CHANGE: Cannot check .*force=true/, 'PATCH /topics/hidden/configs', {
+      set,
+    });
+  await limited.ok(Empty, 'PATCH /topics/hidden/configs?force=true', { set: { [MIN_ISR]: '2' } });
+  await limited.ok(Empty, 'POST /topics', { name: 'mine', replicationFactor: 1 });
 });
 
 // The remaining tests come last because they need a stopped broker.

@@ -40,6 +40,10 @@ const CHANGES: Readonly<Record<string, string>> = {
 /** The options that the changelog's upgrade steps add to a released command line. */
 const ADDED_OPTIONS: Readonly<Record<string, string>> = {
   'produce t --json': '--partitioning keep',
+  // The topic has records, which compaction would delete.
+  'configs alter topic w -c segment.ms=600000 -d flush.ms --append-config cleanup.policy=compact --json':
+    '--force',
+  'configs alter topic w --subtract-config cleanup.policy=compact --dry-run --json': '--force',
   // Two values have 8 bytes and a schema of another topic, so they could also be int64.
   'consume s --from-beginning --decode --json': '--value-format schema',
   'consume s --decode-only value': '--value-format schema',

@@ -45,7 +45,7 @@ async function write(cluster: Reachable, topic: string, usesTransactions: boolea
 }
 
 async function compactWhileRolling(cluster: Reachable, topic: string): Promise<void> {
-  await odradek(cluster, `topics alter ${topic} -c cleanup.policy=compact -c segment.ms=1`);
+  await odradek(cluster, `topics alter ${topic} -c cleanup.policy=compact -c segment.ms=1 --force`);
   let tickCount = 0;
   const isCompacted = async (): Promise<boolean> => {
     await produce(cluster, topic, [`tick-${tickCount++}:v`]);

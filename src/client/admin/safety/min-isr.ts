@@ -8,7 +8,9 @@ import { ResourceType } from '../configs.ts';
 import {
   type ConfigsChange,
   changedValue,
+  describeAffectedTopics,
   fetchTopicConfig,
+  formatTopics,
   type Risk,
   Source,
   type TopicChange,
@@ -17,7 +19,6 @@ import { describeBrokers } from '../cluster-description.ts';
 import { countMachines } from '../../machines.ts';
 
 const MIN_ISR = 'min.insync.replicas';
-const MAX_NAMED_TOPICS = 5;
 
 /** A partition as it would be after the change. */
 interface Replication {
@@ -72,7 +73,7 @@ export async function checkMinIsr(admin: Admin, change: TopicChange): Promise<Ri
   return CHECKS.flatMap((check) =>
     [...Map.groupBy(byCheck.get(check) ?? [], ({ minIsr }) => minIsr)].map(([minIsr, partitions]) => ({
       code: check.code,
-      message: check.explain(`${MIN_ISR}=${minIsr}`, formatTopics(partitions)),
+      message: check.explain(`${MIN_ISR}=${minIsr}`, formatTopics(topicsOf(partitions))),
       isBlocking: partitions.some((partition) => !partition.isLowered && check.blocks(partition)),
     })),
   );
@@ -105,13 +106,15 @@ async function afterCreation(
   if (result?.errorCode !== ErrorCode.NONE) return [];
   const replicas = Math.max(replicationFactor, result.replicationFactor);
   const minIsr = configs[MIN_ISR] ?? result.configs?.find((config) => config.name === MIN_ISR)?.value;
+  const live = (await describeBrokers(admin)).filter(({ isFenced }) => !isFenced);
+  const inSync = Math.min(replicas, countMachines(live));
+  // No inherited minimum can block a topic whose replicas are all in sync, so a hidden one does not either.
+  if (minIsr === undefined && replicas > 0 && inSync === replicas) return [];
   if (replicas < 0 || minIsr === undefined)
     throw responseError(
       `describe configs of topic ${name}`,
       result.topicConfigErrorCode || ErrorCode.UNSUPPORTED_VERSION,
     );
-  const live = (await describeBrokers(admin)).filter(({ isFenced }) => !isFenced);
-  const inSync = Math.min(replicas, countMachines(live));
   return [{ topic: name, minIsr: Number(minIsr), isOverride: MIN_ISR in configs, replicas, inSync }];
 }
 
@@ -119,7 +122,7 @@ async function afterConfigChange(admin: Admin, { resource, changes }: ConfigsCha
   const change = changes.find(({ name }) => name === MIN_ISR);
   const isTopic = resource.type === ResourceType.TOPIC;
   if (change === undefined || (!isTopic && resource.type !== ResourceType.BROKER)) return [];
-  const topics = await admin.describeTopics(isTopic ? [resource.name] : null);
+  const topics = await describeAffectedTopics(admin, isTopic ? [resource.name] : null);
   const configs = await fetchTopicConfig(
     admin,
     topics.map(({ name }) => name),
@@ -147,7 +150,7 @@ async function afterReassignment(
   admin: Admin,
   { placements }: Extract<TopicChange, { kind: 'reassign' }>,
 ): Promise<Replication[]> {
-  const topics = await admin.describeTopics(topicsOf(placements));
+  const topics = await describeAffectedTopics(admin, topicsOf(placements));
   const current = new Map(topics.map(({ name, partitions }) => [name, partitions]));
   const live = new Set(admin.knownBrokers.map(({ nodeId }) => nodeId));
   const reduced = placements.flatMap(({ topic, partition, replicas }) => {
@@ -162,10 +165,4 @@ async function afterReassignment(
     minIsr: Number(configs.get(partition.topic)?.value ?? 1),
     isOverride: configs.get(partition.topic)?.source === Source.TOPIC,
   }));
-}
-
-function formatTopics(partitions: readonly Replication[]): string {
-  const topics = topicsOf(partitions).sort();
-  const others = topics.length - MAX_NAMED_TOPICS;
-  return topics.slice(0, MAX_NAMED_TOPICS).join(', ') + (others > 0 ? ` and ${others} more` : '');
 }

@@ -102,6 +102,14 @@ export async function registryTopics(
   return existing.map(({ name }) => name).filter((name) => name === DEFAULT_TOPIC || name === configured);
 }
 
+/** Whether the cluster shows this client a topic in which a registry stores schemas. */
+export async function hasRegistryTopic(admin: Admin): Promise<boolean> {
+  const exists = async (name: string | undefined): Promise<boolean> =>
+    name !== undefined &&
+    (await admin.describeTopics([name])).some(({ partitions }) => partitions.length > 0);
+  return (await exists(DEFAULT_TOPIC)) || (await exists(await configuredTopic(admin)));
+}
+
 /**
  * Needs DescribeConfigs on the cluster. The request names every broker, so that whichever one receives it
  * describes itself, even if its advertised address is unreachable.

@@ -1,6 +1,8 @@
 /** The changes that the safety checks understand, and the configs that would result from them. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { PartitionPlacement } from '../../../placement/placement.ts';
+import { responseError } from '../../client-error.ts';
+import type { TopicInfo } from '../../metadata-cache.ts';
 import type { Admin, NewTopic } from '../admin.ts';
 import {
   type ConfigChange,
@@ -41,6 +43,7 @@ export interface Risk {
     | 'REMOTE_METADATA_TOPIC'
     | 'INTERNAL_TOPIC'
     | 'COMPACTED_TOPIC'
+    | 'CLEANUP_POLICY'
     | 'CHECK_FAILED';
   readonly message: string;
   /** Whether the change is refused unless it is forced. Other risks are warnings. */
@@ -48,8 +51,23 @@ export interface Risk {
 }
 
 const MAX_TOPICS_PER_REQUEST = 1_000;
+const MAX_NAMED_TOPICS = 5;
 /** DescribeConfigs source codes. A lower one takes precedence. */
 export const Source = { TOPIC: 1, BROKER: 2, CLUSTER: 3 } as const;
+
+/**
+ * @param names null for all topics that the client may describe
+ * @throws ClientError if a named topic is hidden, because it would seem to have no partitions
+ */
+export async function describeAffectedTopics(
+  admin: Admin,
+  names: readonly string[] | null,
+): Promise<TopicInfo[]> {
+  const topics = await admin.describeTopics(names);
+  const hidden = topics.find(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  if (hidden !== undefined) throw responseError(`describe topic ${hidden.name}`, hidden.errorCode);
+  return topics;
+}
 
 /**
  * Returns one config of each topic that exists.
@@ -86,6 +104,11 @@ export function changedValue(
   if (operation === ConfigOperation.APPEND) return [...new Set([...current, ...given])].join();
   if (operation === ConfigOperation.SUBTRACT) return current.filter((item) => !given.includes(item)).join();
   return given.join();
+}
+
+export function formatTopics(topics: readonly string[]): string {
+  const others = topics.length - MAX_NAMED_TOPICS;
+  return topics.toSorted().slice(0, MAX_NAMED_TOPICS).join(', ') + (others > 0 ? ` and ${others} more` : '');
 }
 
 function toList(value: string | null): string[] {

@@ -43,7 +43,7 @@ async function lifecycle({ page, goto, checkPage, api, cli }: ConsoleFixture): P
   await retention.getByText('Topic override').waitFor({ state: 'hidden' });
   await cli(['produce', 'shipments', '-p', '0'], { input: 'a\nb\nc\n' });
   await goto('topics/shipments?tab=partitions');
-  await api('PATCH', 'topics/shipments/configs', { set: { 'cleanup.policy': 'compact,delete' } });
+  await api('PATCH', 'topics/shipments/configs?force=true', { set: { 'cleanup.policy': 'compact,delete' } });
   await click(page, 'Add partitions');
   await page.getByText('shipments is compacted').waitFor();
   await page.getByLabel('Force this change').check();
