@@ -9,10 +9,18 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
+import { createSchemaCheck } from '../../src/cli/produce/schema-check.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
 import { Broker } from '../../src/index.ts';
+import { NodeClock } from '../../src/io/node/clock.ts';
 import { RegistryClient, type Schema } from '../../src/schema/registry-client.ts';
+import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
+import { ValueSchemaCheck } from '../../src/topic-data/write/value-schema.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
+import { ApiCalls } from '../harness/gateway/api-calls.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
 import { run, type RunResult } from '../harness/run.ts';
@@ -20,7 +28,7 @@ import { certificateFor, testCa } from '../harness/security/tls.ts';
 import { reservePorts } from '../harness/system/port-reservation.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-const [plainPort, saslPort] = await reservePorts(2);
+const [plainPort, saslPort, unusedPort] = await reservePorts(3);
 const bootstrap = `127.0.0.1:${plainPort}`;
 const broker = await Broker.start({
   topics: ['avro', 'proto', 'json', 'copy', 'mixed', 'prices', 'kept', 'replaced'],
@@ -69,6 +77,62 @@ function order(...fields: string[]): string {
     2,
   );
 }
+
+test("a value without its topic's schema is produced only by force", async () => {
+  await broker.createTopic('typed');
+  await output('schemas register typed-value', order('id'));
+  const api = new ApiCalls(gateway);
+  const records = [{ value: null }, { value: 'text' }];
+  assert.match(
+    (await odradek('produce typed -Z', '\ntext\n', 2)).stderr,
+    /line 2 .*typed has a value schema.*--schema.*--force/,
+  );
+  await api.fails(/^422 SCHEMA_MISMATCH: records\[1\].value.*force=true/, 'POST /topics/typed/records', {
+    records,
+  });
+  assert.equal((await broker.records('typed')).length, 0);
+
+  await output('produce typed --schema', '{"id":1}\n');
+  await output('produce typed --json', await output('consume typed --json'));
+  await output('produce typed --force', 'text\n');
+  await output(`kafka-console-producer --topic typed --bootstrap-server ${bootstrap}`, 'text\n');
+  await odradek('produce typed', 'text\n', 0, 'none');
+  await api.ok(ProduceResponse, 'POST /topics/typed/records', { records, force: true });
+  assert.equal((await broker.records('typed')).length, 7);
+  await output('schemas delete typed-value --yes');
+});
+
+test('a named registry that cannot be asked stops produce, but the default one need not exist', async () => {
+  const url = `http://127.0.0.1:${unusedPort}`;
+  assert.match(
+    (await odradek(`produce kept --schema-registry-url ${url}`, 'text\n', 2)).stderr,
+    /unknown whether kept needs one\. Cannot reach .*--force/,
+  );
+  const registry = new RegistryClient(httpRegistryTransport({ url }));
+  const check = new ValueSchemaCheck(new TopicCodec('kept', { registry, clock: new NodeClock() }), true);
+  assert.equal(
+    await check.findMismatch([{ topic: 'kept', key: null, value: Buffer.from('text'), headers: [] }]),
+    null,
+  );
+});
+
+test('produce tries the default registry only if the cluster stores schemas', async (t) => {
+  await using plain = await Broker.start();
+  const { ports, close } = realPorts();
+  const admin = new Admin(ports, { bootstrap: [plain.bootstrapServers] });
+  t.after(() => admin.close());
+  t.after(close);
+  const { env } = process;
+  t.after(() => (process.env = env));
+  process.env = { XDG_CONFIG_HOME: directory.path };
+  // Creating a check sends no request to a registry.
+  const create = (address: string) =>
+    createSchemaCheck(admin, 't', { bootstrapServer: [address], timeout: '1s' });
+  assert.equal(await create(plain.bootstrapServers), null);
+  await plain.createTopic('_schemas');
+  assert.notEqual(await create(plain.bootstrapServers), null);
+  assert.equal(await create('kafka.invalid:9092'), null);
+});
 
 test('schemas are registered, checked, listed and deleted', async () => {
   assert.match(

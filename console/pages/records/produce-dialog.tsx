@@ -42,9 +42,12 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
   const [partition, setPartition] = useState('');
   /** Undefined until the gateway has refused the topic. */
   const [allowInternal, setAllowInternal] = useState<boolean>();
+  /** Undefined until the user or a refusal has set it. */
+  const [force, setForce] = useState<boolean>();
   const explain = (error: unknown): never => {
     const { status, code, message } = asApiError(error);
     if (code === 'INTERNAL_TOPIC') setAllowInternal(false);
+    if (code === 'SCHEMA_MISMATCH') setForce(false);
     const isUncertain = (status === 0 || status >= 500) && !message.includes('may have been written');
     if (!isUncertain) throw error;
     throw new Error(`The record may have been written; check the topic before you try again. ${message}`);
@@ -57,7 +60,7 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
       headers: headers.map((header) => ({ key: header.key, value: toHeaderValue(header) })),
       partition: partition === '' ? undefined : Number(partition),
     };
-    const body = { records: [record], allowInternal };
+    const body = { records: [record], allowInternal, force };
     const [result] = (await api.post<ProduceResponse>(recordsPath(topic), body).catch(explain)).results;
     if (!result || result.partition === null || result.offset === null)
       throw new Error(result?.error?.message ?? 'The record was not acknowledged.');
@@ -81,6 +84,9 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
         <Notice tone="warning">
           This topic has a value schema. Its consumers may fail on a value without one.
         </Notice>
+      )}
+      {(bypassesSchema || force !== undefined) && (
+        <Checkbox label="Allow a value without a schema" checked={force ?? false} onChange={setForce} />
       )}
       <HeadersEditor headers={headers} onChange={setHeaders} />
       <Select

@@ -36,7 +36,10 @@ const SCHEMA_HELP = `
 Schemas:
   With a value schema, blank lines are skipped unless --empty-is-null makes them
   tombstones. With --json and a schema option, the corresponding keySchemaId or
-  valueSchemaId of a line is ignored.`;
+  valueSchemaId of a line is ignored.
+
+  If the registry has the subject TOPIC-value, a value without a schema needs
+  --force. It also does if a registry is configured but cannot be asked.`;
 
 export function produceCommand(): Command {
   const command = withConnectionOptions(
@@ -75,6 +78,7 @@ export function produceCommand(): Command {
       '--transaction-duration <duration>',
       'how long each transaction stays open before it is committed (default: 10s)',
     )
+    .option('--force', "write values that lack the topic's schema")
     .addHelpText('after', TRANSACTION_HELP)
     .addHelpText('after', SCHEMA_HELP)
     .addHelpText('after', JSON_HELP)

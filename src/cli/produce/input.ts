@@ -4,6 +4,7 @@ import { type InputSource, inputSource } from '../../io/process/streams.ts';
 import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import type { Clock } from '../../io/clock.ts';
 import { rejectionOf, WriteRefusal } from '../../topic-data/write/destination.ts';
+import type { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
 import type { TargetTopic } from './target-topic.ts';
 import { showProgress } from '../output/progress.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
@@ -31,6 +32,8 @@ interface InputOptions {
   readonly template: RecordTemplate;
   /** Null unless an option selects a schema or a format. */
   readonly encoder: RecordEncoder | null;
+  /** Null with `--force`, or without a registry. */
+  readonly schemaCheck: ValueSchemaCheck | null;
   readonly target: TargetTopic;
   readonly clock: Clock;
   readonly abortSignal: AbortSignal;
@@ -164,6 +167,7 @@ export class Input {
       if (!(error instanceof InvalidLineError)) throw error;
       invalidLine = error;
     }
+    await this.#checkSchema(records, beforeWriting);
     let placed = this.#place(records, beforeWriting);
     // Only JSON records have a partition or a timestamp to check.
     if (!beforeWriting && target.isPredicted && format.kind === 'json' && records.length > 0) {
@@ -172,6 +176,13 @@ export class Input {
     }
     await onRecords(placed);
     if (invalidLine !== null) throw invalidLine;
+  }
+
+  async #checkSchema(records: readonly InputRecord[], beforeWriting: boolean): Promise<void> {
+    const mismatch = await this.#options.schemaCheck?.findMismatch(records.map(({ record }) => record));
+    if (!mismatch) return;
+    const reason = `${mismatch.reason}; use --schema to encode it, or --force to write it anyway`;
+    throw unwritable(records[mismatch.index]?.lineNumber ?? null, reason, beforeWriting);
   }
 
   #place(records: readonly InputRecord[], beforeWriting: boolean): InputRecord[] {

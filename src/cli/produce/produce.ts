@@ -1,7 +1,13 @@
 import { parseDurationMs } from '../../base/time.ts';
 import { Producer } from '../../client/producer/producer.ts';
 import { exitAfterOutput } from '../../io/process/output.ts';
-import { parseChoice, parseKeyValuePairs, UsageError, parseInteger } from '../command-options.ts';
+import {
+  type ForceFlags,
+  parseChoice,
+  parseKeyValuePairs,
+  UsageError,
+  parseInteger,
+} from '../command-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { showProgress } from '../output/progress.ts';
 import { withSession } from '../session.ts';
@@ -14,10 +20,11 @@ import { minBatchBytes, type WritePolicy } from '../../topic-data/write/destinat
 import { DeliveryTracker } from './delivery-tracker.ts';
 import { resolveConnectionProperties } from '../profile/connection.ts';
 import { findOtherPartitioner, TargetTopic } from './target-topic.ts';
+import { createSchemaCheck } from './schema-check.ts';
 import { parseSchemaChoices, type SchemaChoices, type SchemaFlags } from './schema-options.ts';
 import { parseEncoding } from '../encoding-option.ts';
 
-export interface ProduceFlags extends SchemaFlags, WritePolicy {
+export interface ProduceFlags extends SchemaFlags, WritePolicy, ForceFlags {
   readonly file?: string;
   readonly whole?: boolean;
   readonly raw?: boolean;
@@ -73,6 +80,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     const template = encoder === null ? plainTemplate : { ...plainTemplate, encodings: encoder.encodings };
     const otherPartitioner = findOtherPartitioner(resolveConnectionProperties(flags).source?.properties);
     const target = await TargetTopic.describe(session, topic, { policy: flags, partition, otherPartitioner });
+    const schemaCheck = flags.force === true ? null : await createSchemaCheck(session.admin, topic, flags);
     const { maxMessageBytes } = target.destination;
     const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
     const { ports, clientOptions, timeoutMs } = session;
@@ -94,14 +102,8 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
       transactions === null
         ? shutdown.abortSignal
         : AbortSignal.any([shutdown.abortSignal, transactions.failureSignal]);
-    const input = new Input(flags.file ?? null, {
-      format,
-      template,
-      encoder,
-      target,
-      clock: ports.clock,
-      abortSignal,
-    });
+    const inputOptions = { format, template, encoder, schemaCheck, target, clock: ports.clock, abortSignal };
+    const input = new Input(flags.file ?? null, inputOptions);
     let inputError: InputError | null = null;
     let transactionError: Error | null = null;
     try {

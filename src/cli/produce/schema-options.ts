@@ -66,7 +66,6 @@ export function parseSchemaChoices(topic: string, flags: SchemaFlags): SchemaCho
       throw new UsageError(`--${part}-format cannot be combined with a ${part} schema`);
   if (key !== null || value !== null) return choices;
   for (const [option, given] of [
-    ['--schema-registry-url', flags.schemaRegistryUrl],
     ['--schema-context', flags.schemaContext],
     ['--logical-types', flags.logicalTypes],
   ] as const)

@@ -47,7 +47,8 @@ export interface Destination {
   readonly retentionMs: number | null;
 }
 
-export type RefusalCode = 'PARTITIONING_REQUIRED' | 'TIMESTAMPS_REQUIRED' | 'INTERNAL_TOPIC';
+export type RefusalCode =
+  'PARTITIONING_REQUIRED' | 'TIMESTAMPS_REQUIRED' | 'INTERNAL_TOPIC' | 'SCHEMA_MISMATCH';
 
 /** The message names the option that overrides it. */
 export class WriteRefusal extends TopicDataError {

@@ -64,6 +64,8 @@ function runProducer({ timeout: lingerMs, compressionCodec, ...flags }: Producer
     linger: `${lingerMs ?? properties.get('linger.ms') ?? 5}ms`,
     // Kafka's tool is the usual way to restore a schema registry's topic.
     allowInternal: true,
+    // It knows nothing of schemas, and has no option to override a refusal.
+    force: true,
     parseLine: createLineParser(parseProperties(flags.property, flags.readerProperty)),
   });
 }

@@ -160,6 +160,7 @@ async function omissions(fixture: ConsoleFixture): Promise<void> {
   const truncated = { encoding: 'hex', data: records[0]?.value.subarray(0, 12).toString('hex') };
   await api('POST', 'topics/shop-mixed/records', {
     records: [{ value: truncated }, { value: '{"ping":1}' }],
+    force: true,
   });
   const failed = records.filter(({ order }) => order.status === 'FAILED');
   await goto(`topics/shop-mixed?filter=${encodeURIComponent('value.status == "FAILED"')}`);

@@ -280,6 +280,16 @@ async function produceDialog(fixture: ConsoleFixture): Promise<void> {
     await api<string>('GET', 'topics/produced/records/export'),
   );
   assert.deepEqual([key, value, headers, partition], ['k1', null, [{ key: 'trace', value: 'abc' }], 1]);
+
+  await api('POST', 'schemas', { subject: 'produced-value', type: 'AVRO', schema: '"string"' });
+  await goto('topics/produced/records?dialog=produce');
+  await choose(page, 'Value encoding', 'Text');
+  await page.getByRole('textbox', { name: 'Value', exact: true }).fill('plain');
+  await button(page, 'Produce record').click();
+  await page.getByText('produced has a value schema').waitFor();
+  await page.getByLabel('Allow a value without a schema').check();
+  await button(page, 'Produce record').click();
+  await page.getByText('Produced to partition').waitFor();
 }
 
 async function schemaFormats(fixture: ConsoleFixture): Promise<void> {

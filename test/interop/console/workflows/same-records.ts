@@ -51,7 +51,7 @@ async function sameRecords(fixture: ConsoleFixture): Promise<void> {
   // The JSON of a padded decimal would import as another key, so both exports keep its bytes.
   const key = avro('06003130').toString('base64');
   const records = [{ key: { encoding: 'base64', data: key }, value: 'v' }];
-  await fixture.api('POST', `topics/${TOPIC}/records`, { records });
+  await fixture.api('POST', `topics/${TOPIC}/records`, { records, force: true });
   const flags = ['--schema-registry-url', fixture.cluster.registryUrl, '--json', '--offset', '10'];
   for (const line of [
     await fixture.cli(['consume', TOPIC, ...flags]),

@@ -67,6 +67,10 @@ export const ProduceRequest = z.strictObject({
     .boolean()
     .optional()
     .describe("Allows writing to an internal topic, such as the schema registry's"),
+  force: z
+    .boolean()
+    .optional()
+    .describe('Allows a value without a schema although `TOPIC-value` exists, or the registry cannot tell'),
 });
 export type ProduceRequest = z.infer<typeof ProduceRequest>;
 

@@ -10,7 +10,9 @@ import {
   type OutgoingRecord,
   placeRecord,
   toDestination,
+  WriteRefusal,
 } from '../../../../topic-data/write/destination.ts';
+import { ValueSchemaCheck } from '../../../../topic-data/write/value-schema.ts';
 import type { RouteContext } from '../../../http/route.ts';
 import { PAGE_RETRY_MS, sharedCluster } from '../clients.ts';
 import { codecOf } from '../codec.ts';
@@ -34,7 +36,8 @@ interface EncodedRecord extends OutgoingRecord {
 export async function produce(context: ProduceContext): Promise<ProduceResponse> {
   const { caller, params, body, bodyText, signal } = context;
   const topic = await describeTopic(sharedCluster(caller), params.topic, PAGE_RETRY_MS);
-  const encoder = new PayloadEncoder(codecOf(context, params.topic, {}));
+  const codec = codecOf(context, params.topic, {});
+  const encoder = new PayloadEncoder(codec);
   const destination = await destinationOf(context, topic);
   // A partition in the request is the caller's choice.
   const policy = {
@@ -51,6 +54,12 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
     encoded.push({ ...outgoing, ...placeRecord(outgoing, destination, policy, nowMs) });
     if (pacer.isDue) await pacer.pause();
   }
+  const mismatch = body.force === true ? null : await new ValueSchemaCheck(codec).findMismatch(encoded);
+  if (mismatch !== null)
+    throw new WriteRefusal(
+      'SCHEMA_MISMATCH',
+      `records[${mismatch.index}].value: ${mismatch.reason}; use force=true in the body to write it anyway`,
+    );
   const records = spreadKeylessRecords(encoded, topic, caller.ports.random);
 
   const compression = COMPRESSION_NAMES.indexOf(body.compression ?? 'none') as CompressionCodec;
