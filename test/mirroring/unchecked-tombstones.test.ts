@@ -1,7 +1,8 @@
 /** `verify` must not clear the warning while it cannot judge a record that precedes a compaction gap. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cutOver, status, verify } from './cli/virtual-cli.ts';
+import { executeDeletion } from '../../src/cli/mirror/changes.ts';
+import { cutOver, run, status, verify } from './cli/virtual-cli.ts';
 import { consume, leaderLog, type MirrorFixture, produce, startPair, T0 } from './mirror-fixture.ts';
 import { setConfig } from './sync/sync-helpers.ts';
 
@@ -90,6 +91,19 @@ for (const mode of ['promote', 'failover'] as const)
     await mirror.cutOver(mode);
     assert.match(await mirror.source.wait(cutOver(mirror, mode)), UNCHECKED);
   });
+
+test('a mirror with unverified copies is deleted only by force', async () => {
+  const mirror = await start();
+  await produce(mirror.source, ['deleted']);
+  await miss(mirror, () => mirror.source.producer().send({ ...T0, key: 'd', value: null }));
+  await mirror.cutOver('failover');
+  const remove = (force: boolean): Promise<string> =>
+    mirror.source.wait(
+      run(mirror, (session) => executeDeletion(session, 'm', { force }, () => Promise.resolve(true))),
+    );
+  assert.match(await remove(false), /^FAILED: t may lack tombstones.*mirror verify m.*--force/);
+  assert.equal(await remove(true), 'Deleted mirror m.');
+});
 
 for (const isFailedOver of [true, false])
   test(`an uncopied value keeps the warning after a ${isFailedOver ? 'failover' : 'pause'}`, async () => {

@@ -3,6 +3,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { pluralize } from '../../base/units.ts';
 import { changeMirror, describeMirrors, pendingLosses } from '../../client/admin/mirror-admin.ts';
+import { requireNoneAdded, requireUnchanged } from '../../client/admin/previewed.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { configError } from '../../config/settings.ts';
 import { checkSecrets } from '../../config/mirror/mirror-secrets.ts';
@@ -17,7 +18,7 @@ import {
   refuseUnlessForced,
   UsageError,
 } from '../command-options.ts';
-import { confirm, type Session, withSession } from '../session.ts';
+import { type Ask, confirm, type Session, withSession } from '../session.ts';
 import { isCutOver } from './health.ts';
 import {
   describeMirror,
@@ -126,31 +127,56 @@ function formatLoss(loss: AcceptedLoss): string {
   return `${loss.topic}-${loss.partition}: ${formatRange(loss)} (${loss.cause})`;
 }
 
+interface DeletionFlags extends ForceFlags {
+  readonly deleteTopics?: boolean;
+}
+
 export function deleteMirror(
   mirror: string,
-  flags: ConnectionFlags & ConfirmationFlags & ForceFlags & { readonly deleteTopics?: boolean },
+  flags: ConnectionFlags & ConfirmationFlags & DeletionFlags,
 ): Promise<void> {
-  return withSession(flags, async (session) => {
-    const { topics } = await describeMirror(session, mirror);
-    const readOnly = topics.filter(({ phase }) => !isWritablePhase(phase)).map(({ name }) => name);
-    const listed = `${pluralize(readOnly.length, 'read-only topic')} (${someNames(readOnly)})`;
-    const deletesTopics = flags.deleteTopics ?? false;
-    if (readOnly.length > 0 && !deletesTopics)
-      throw new BrokerError(
-        'MIRROR_IN_USE',
-        `mirror ${mirror} has ${listed}; run promote or failover first, or use --delete-topics`,
-      );
-    const unverified = unverifiedTopics(topics.filter(({ phase }) => isWritablePhase(phase)));
-    if (unverified.length > 0) {
-      const reason =
-        `${someNames(unverified)} may lack tombstones, and cannot be verified without the mirror. ` +
-        `Run "odradek mirror verify ${mirror}" first.`;
-      refuseUnlessForced([reason], flags);
-    }
-    const subject = `mirror ${mirror}${readOnly.length > 0 ? ` and ${listed}` : ''}`;
-    if (await confirm(flags, `Delete ${subject}`))
-      await apply(session, { type: 'delete', mirror, deletesTopics }, `Deleted ${subject}.`);
-  });
+  return withSession(flags, (session) =>
+    executeDeletion(session, mirror, flags, (question) => confirm(flags, question)),
+  );
+}
+
+export async function executeDeletion(
+  session: Session,
+  mirror: string,
+  flags: DeletionFlags,
+  ask: Ask,
+): Promise<void> {
+  const readOnly = await checkDeletion(session, mirror, flags);
+  const subject = `mirror ${mirror}${readOnly.length > 0 ? ` and ${listReadOnly(readOnly)}` : ''}`;
+  if (!(await ask(`Delete ${subject}`))) return;
+  const current = await checkDeletion(session, mirror, flags);
+  requireNoneAdded('read-only topic', readOnly, current);
+  requireUnchanged('The number of read-only topics', readOnly.length, current.length);
+  const deletesTopics = flags.deleteTopics ?? false;
+  await apply(session, { type: 'delete', mirror, deletesTopics }, `Deleted ${subject}.`);
+}
+
+/** Returns the topics that would be deleted with the mirror. */
+async function checkDeletion(session: Session, mirror: string, flags: DeletionFlags): Promise<string[]> {
+  const { topics } = await describeMirror(session, mirror);
+  const readOnly = topics.filter(({ phase }) => !isWritablePhase(phase)).map(({ name }) => name);
+  if (readOnly.length > 0 && flags.deleteTopics !== true)
+    throw new BrokerError(
+      'MIRROR_IN_USE',
+      `mirror ${mirror} has ${listReadOnly(readOnly)}; run promote or failover first, or use --delete-topics`,
+    );
+  const unverified = unverifiedTopics(topics.filter(({ phase }) => isWritablePhase(phase)));
+  if (unverified.length > 0) {
+    const reason =
+      `${someNames(unverified)} may lack tombstones, and cannot be verified without the mirror. ` +
+      `Run "odradek mirror verify ${mirror}" first.`;
+    refuseUnlessForced([reason], flags);
+  }
+  return readOnly;
+}
+
+function listReadOnly(topics: readonly string[]): string {
+  return `${pluralize(topics.length, 'read-only topic')} (${someNames(topics)})`;
 }
 
 function storedSettings(flags: SettingFlags): Record<string, string> {

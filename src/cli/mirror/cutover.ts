@@ -1,7 +1,9 @@
 /** Implements `odradek mirror promote` and `failover`. They begin a cutover, which the brokers run. */
 import { BrokerError } from '../../base/broker-error.ts';
 import { pluralize } from '../../base/units.ts';
-import { cutOver } from '../../client/admin/mirror-admin.ts';
+import { cutOver, requireSameCutover } from '../../client/admin/mirror-admin.ts';
+import { StalePreviewError } from '../../client/admin/previewed.ts';
+import { ClientError } from '../../client/client-error.ts';
 import {
   blocker,
   isBlocker,
@@ -10,7 +12,6 @@ import {
   summarize,
   uncheckedTombstones,
 } from '../../mirroring/catalog/problems.ts';
-import { asClientError } from '../../mirroring/catalog/source-client.ts';
 import { isWritablePhase } from '../../protocol/mirrors/mirror-state.ts';
 import type {
   CutoverRequest,
@@ -21,7 +22,7 @@ import type {
 } from '../../protocol/mirrors/mirror-status.ts';
 import type { ConfirmationFlags } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
-import { confirm, type Session, withSession } from '../session.ts';
+import { type Ask, confirm, type Session, withSession } from '../session.ts';
 import { cutoverReport, failoverLines } from './cutover-report.ts';
 import {
   describeMirror,
@@ -57,17 +58,26 @@ export async function runCutover(
   flags: CutoverFlags,
 ): Promise<void> {
   const request = { mirror, mode, topics: parseTopics(flags), isPreview: flags.dryRun ?? false };
-  await withSession(flags, async (session) => {
-    if (request.isPreview || (await confirmCutover(session, request, flags)))
-      await executeCutover(session, request);
-  });
+  const needsPrompt = !request.isPreview && flags.yes !== true;
+  await withSession(flags, (session) =>
+    executeCutover(session, request, needsPrompt ? (question) => confirm(flags, question) : null),
+  );
 }
 
-/** Prints the outcome, and throws unless it is a success. */
-export async function executeCutover(session: Session, request: CutoverRequest): Promise<void> {
+/**
+ * Prints the outcome, and throws unless it is a success.
+ * @param ask confirms a preview, which then binds the cutover. Null starts it without one.
+ */
+export async function executeCutover(
+  session: Session,
+  request: CutoverRequest,
+  ask: Ask | null = null,
+): Promise<void> {
   const { mirror, mode } = request;
+  const previewed = ask && (await cutOver(session.admin, { ...request, isPreview: true }));
+  if (ask && previewed && !(await ask(await showPreview(session, request, previewed)))) return;
   const before = await describeMirror(session, mirror);
-  const result = await begin(session, request);
+  const result = await begin(session, request, previewed);
   const outcome = result.isStarted
     ? await awaitCompletion(session, request, before, result)
     : {
@@ -104,19 +114,30 @@ function withFinalGaps(
   ];
 }
 
-async function confirmCutover(
+/** Returns the question that confirms it. */
+async function showPreview(
   session: Session,
   request: CutoverRequest,
-  flags: CutoverFlags,
-): Promise<boolean> {
-  if (flags.yes === true) return true;
+  preview: CutoverResult,
+): Promise<string> {
   const mirror = await describeMirror(session, request.mirror);
-  const topics = selectTopics(mirror, request.topics).filter(({ phase }) => !isWritablePhase(phase));
-  if (request.mode === 'promote')
-    return await confirm(flags, `Stop mirroring ${listed(topics)} and allow writes`);
-  printLines(session.note, lossLines(session, mirror, topics));
-  printLines(session.note, problemLines(syncWarnings(mirror, request)));
-  return await confirm(flags, `Fail over ${listed(topics)} and give up the records that are not copied`);
+  const selected = new Set(preview.topics);
+  const topics = selectTopics(mirror, request.topics).filter(
+    ({ name, phase }) => selected.has(name) && !isWritablePhase(phase),
+  );
+  if (request.mode === 'failover') printLines(session.note, lossLines(session, mirror, topics));
+  const problems = summarize([...preview.problems, ...syncWarnings(mirror, request)]);
+  printLines(session.note, problemLines(withoutTabulated(request, problems)));
+  return request.mode === 'promote'
+    ? `Stop mirroring ${listed(topics)} and allow writes`
+    : `Fail over ${listed(topics)} and give up the records that are not copied`;
+}
+
+/** The table of a failover has its lag, stops and transactions. */
+function withoutTabulated({ mode }: CutoverRequest, problems: readonly MirrorProblem[]): MirrorProblem[] {
+  return problems.filter(
+    ({ code }) => mode === 'promote' || !['lag', 'stopped', 'open-transactions'].includes(code),
+  );
 }
 
 /** The topics, configs, group offsets and ACLs that were not copied. Only a new promotion checks them. */
@@ -129,16 +150,26 @@ function syncWarnings(mirror: MirrorDescription, { mode, topics }: CutoverReques
 }
 
 /** Repeats the request while all of its blockers can pass by themselves. */
-async function begin(session: Session, request: CutoverRequest): Promise<CutoverResult> {
+async function begin(
+  session: Session,
+  request: CutoverRequest,
+  previewed: CutoverResult | null,
+): Promise<CutoverResult> {
   if (request.isPreview) return await cutOver(session.admin, request);
   const poller = new Poller(session);
   const reported = new Set<string>();
+  let unconfirmed: CutoverResult | undefined;
   for (;;) {
-    const result = await cutOver(session.admin, request).catch((error: unknown) => {
-      const { retriable, message } = asClientError(error);
-      if (!retriable) throw error;
-      return { topics: [], isStarted: false, problems: [blocker('outcome-unknown', null, message)] };
-    });
+    let result: CutoverResult;
+    try {
+      result = await attempt(session, request, previewed);
+    } catch (error) {
+      // An earlier attempt may be what has changed the preview.
+      if (error instanceof StalePreviewError && unconfirmed !== undefined) return unconfirmed;
+      if (!(error instanceof ClientError && error.retriable)) throw error;
+      result = { topics: [], isStarted: false, problems: [blocker('outcome-unknown', null, error.message)] };
+    }
+    if (statusOf(result) === 'pending') unconfirmed = result;
     const blockers = result.problems.filter(isBlocker);
     if (result.isStarted || !blockers.every(passesByWaiting) || !(await poller.next())) return result;
     for (const { code, message } of blockers) {
@@ -146,6 +177,21 @@ async function begin(session: Session, request: CutoverRequest): Promise<Cutover
       reported.add(code);
     }
   }
+}
+
+/** @throws StalePreviewError */
+async function attempt(
+  { admin }: Session,
+  request: CutoverRequest,
+  previewed: CutoverResult | null,
+): Promise<CutoverResult> {
+  if (previewed !== null) {
+    const current = await cutOver(admin, { ...request, isPreview: true });
+    // A blocker starts nothing, and may pass by waiting.
+    if (current.problems.some(isBlocker)) return current;
+    requireSameCutover(previewed, current);
+  }
+  return await cutOver(admin, request);
 }
 
 function statusOf({ problems }: CutoverResult): Outcome['status'] {
@@ -202,10 +248,11 @@ async function awaitCompletion(
 
 function printOutcome(
   session: Session,
-  { mirror, mode }: CutoverRequest,
+  request: CutoverRequest,
   before: MirrorDescription,
   { status, topics, problems }: Outcome,
 ): void {
+  const { mirror, mode } = request;
   if (session.json) {
     const names = topics.map(({ name }) => name);
     session.out(
@@ -220,11 +267,7 @@ function printOutcome(
   const readOnly = topics.filter(({ phase }) => !isWritablePhase(phase));
   const affected = status === 'ready' && readOnly.length > 0 ? readOnly : topics;
   if (mode === 'failover') printLines(session.out, lossLines(session, before, affected));
-  // The table has the final lag, stops and transactions of a failover.
-  const shown = problems.filter(
-    ({ code }) => mode === 'promote' || !['lag', 'stopped', 'open-transactions'].includes(code),
-  );
-  printLines(session.out, problemLines(shown));
+  printLines(session.out, problemLines(withoutTabulated(request, problems)));
   const [verb, past] = mode === 'promote' ? ['promote', 'Promoted'] : ['fail over', 'Failed over'];
   if (status === 'ready') session.out(`Would ${verb} ${listed(readOnly)}. No changes were made.`);
   if (status === 'completed') session.out(`${past} ${listed(topics)}. Restart the clients on this cluster.`);

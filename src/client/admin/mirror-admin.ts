@@ -19,11 +19,17 @@ import type {
 import { ClientError } from '../client-error.ts';
 import { mirrorCall, onlyItem, responseItems } from '../mirror-calls.ts';
 import type { Admin } from './admin.ts';
+import { requireNoneAdded, requireUnchanged } from './previewed.ts';
 
 /** How long an unresponsive broker can delay a description. */
 const REPORT_TIMEOUT_MS = 3_000;
 /** Fits in a client's request even with the longest topic names. */
 const MAX_COPIES_PER_REQUEST = 2000;
+
+export interface CutoverPreview {
+  readonly topics: readonly string[];
+  readonly problems: readonly { readonly code: string; readonly topic: string | null }[];
+}
 
 interface BrokerReport {
   /** By `partitionKey`. */
@@ -54,6 +60,18 @@ export async function changeMirror(admin: Admin, command: OperatorCommand): Prom
 
 export async function cutOver(admin: Admin, cutover: CutoverRequest): Promise<CutoverResult> {
   return onlyItem(await send(admin, { type: 'cut-over', cutover }));
+}
+
+/**
+ * Messages are not compared, because they include figures such as the lag.
+ * @throws StalePreviewError if the topics differ, or there is a new problem
+ */
+export function requireSameCutover(previewed: CutoverPreview, current: CutoverPreview): void {
+  const risksOf = ({ problems }: CutoverPreview): string[] =>
+    problems.map(({ code, topic }) => (topic === null ? code : `${code} in ${topic}`));
+  requireNoneAdded('topic', previewed.topics, current.topics);
+  requireUnchanged('The number of topics', previewed.topics.length, current.topics.length);
+  requireNoneAdded('problem', risksOf(previewed), risksOf(current));
 }
 
 /** Describes one mirror, or all if `name` is null. Mirrors and topics are sorted by name. */

@@ -1,10 +1,15 @@
 // Runs `odradek mirror status`, `promote` and `failover` in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { executeDeletion } from '../../../src/cli/mirror/changes.ts';
+import { executeCutover } from '../../../src/cli/mirror/cutover.ts';
 import { printStatus } from '../../../src/cli/mirror/status.ts';
+import type { Ask, Session } from '../../../src/cli/session.ts';
 import { mirrorTopicState } from '../../../src/metadata/mirrors/mirror-records.ts';
 import { consume, produce, startPair, T0 } from '../mirror-fixture.ts';
 import { cutOver, run, status } from './virtual-cli.ts';
+
+const WHOLE_MIRROR = { mirror: 'm', topics: null, isPreview: false } as const;
 
 async function startWithOpenTransaction() {
   const pair = await startPair();
@@ -94,6 +99,53 @@ test('a cutover of the whole mirror names the topics that it leaves behind', asy
   assert.match(await source.wait(cutOver(pair, 'failover', true)), /^warning \(topic-exists\): Topic u/m);
   await pair.cutOver('promote', ['t']);
   assert.match(await source.wait(cutOver(pair, 'promote')), /\(topic-exists\): Topic u/);
+});
+
+const CONFIRMED: Readonly<Record<string, (session: Session, ask: Ask) => Promise<void>>> = {
+  promote: (session, ask) => executeCutover(session, { ...WHOLE_MIRROR, mode: 'promote' }, ask),
+  failover: (session, ask) => executeCutover(session, { ...WHOLE_MIRROR, mode: 'failover' }, ask),
+  delete: (session, ask) => executeDeletion(session, 'm', { deleteTopics: true }, ask),
+};
+
+for (const [name, command] of Object.entries(CONFIRMED))
+  test(`a confirmed ${name} fails if a topic has appeared since the question`, async () => {
+    const pair = await startPair();
+    const { source } = pair;
+    await source.createTopic('t', [[1]]);
+    await pair.create({ 'sync.interval.ms': '200' });
+    await pair.catchUp();
+    const reply = Promise.withResolvers<boolean>();
+    let question = '';
+    const output = run(pair, (session) => command(session, (text) => ((question = text), reply.promise)));
+    await source.waitUntil('the command asks', () => question.includes('topic (t)'));
+    await source.createTopic('u', [[1]]);
+    await pair.waitUntil('u is mirrored', ({ topics }) => topics.length === 2);
+    reply.resolve(true);
+    assert.match(await source.wait(output), /FAILED: A new .*topic \(u\) has appeared since the preview/);
+    assert.deepEqual(
+      (await pair.describe()).topics.map(({ phase }) => phase),
+      ['mirroring', 'mirroring'],
+    );
+    assert.match(
+      await source.wait(run(pair, (session) => command(session, () => Promise.resolve(true)))),
+      /^(Promoted|Failed over|Deleted) .*topics \(t, u\)/m,
+    );
+  });
+
+test('a confirmed failover fails if it would abort a transaction that the preview did not show', async () => {
+  const { pair, source, producer } = await startWithOpenTransaction();
+  await source.wait(producer.commit());
+  await pair.catchUp();
+  const reply = Promise.withResolvers<boolean>();
+  let isAsked = false;
+  const ask: Ask = () => ((isAsked = true), reply.promise);
+  const output = run(pair, (session) => executeCutover(session, { ...WHOLE_MIRROR, mode: 'failover' }, ask));
+  await source.waitUntil('the command asks', () => isAsked);
+  await source.wait(producer.begin());
+  await produce(source, ['c'], producer);
+  await pair.catchUp();
+  reply.resolve(true);
+  assert.match(await source.wait(output), /FAILED: A new problem \(open-transactions/);
 });
 
 test('failover does not report a stopped partition as having no lag', async () => {

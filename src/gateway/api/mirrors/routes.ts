@@ -1,6 +1,10 @@
 import { ErrorCode } from '../../../base/errors.ts';
-import { changeMirror, cutOver, describeMirrors } from '../../../client/admin/mirror-admin.ts';
-import { requireNoneAdded, requireUnchanged } from '../../../client/admin/previewed.ts';
+import {
+  changeMirror,
+  cutOver,
+  describeMirrors,
+  requireSameCutover,
+} from '../../../client/admin/mirror-admin.ts';
 import type { MirrorDescription } from '../../../protocol/mirrors/mirror-status.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
@@ -131,15 +135,6 @@ async function describeMirror({ admin }: Caller, name: string): Promise<MirrorDe
   const [mirror] = await describeMirrors(admin, name);
   if (mirror === undefined) throw kafkaError(ErrorCode.RESOURCE_NOT_FOUND, `Mirror ${name} does not exist`);
   return mirror;
-}
-
-/** Messages are not compared, because they include figures such as the lag. */
-function requireSameCutover(previewed: NonNullable<CutoverStart['previewed']>, current: Cutover): void {
-  const risksOf = ({ problems }: typeof previewed): string[] =>
-    problems.map(({ code, topic }) => (topic === null ? code : `${code} in ${topic}`));
-  requireNoneAdded('topic', previewed.topics, current.topics);
-  requireUnchanged('The number of topics', previewed.topics.length, current.topics.length);
-  requireNoneAdded('problem', risksOf(previewed), risksOf(current));
 }
 
 async function requestCutover(
