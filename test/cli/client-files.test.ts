@@ -68,6 +68,25 @@ test('files and repeated options', async (t) => {
     assert.match(stderr, /topic none.*UNKNOWN_TOPIC_OR_PARTITION/);
   });
 
+  await t.test("Kafka's script names the groups that it skips in an offsets file", async () => {
+    writeFileSync(file, 'a,t,0,1\nb,t,0,0\n');
+    const reset = (group: string) =>
+      cli.call([
+        'kafka-consumer-groups',
+        '--reset-offsets',
+        '--group',
+        group,
+        '--from-file',
+        file,
+        '--execute',
+      ]);
+    const { stdout, stderr } = await reset('a');
+    assert.match(stdout, /^a +t +0 +1$/m);
+    assert.match(stderr, /^Warning: Skipped the rows of other groups in .*: b$/m);
+    const missing = await reset('c');
+    assert.match(`${missing.code} ${missing.stderr}`, /^1 .*no offsets for group c, only for a, b/);
+  });
+
   await t.test('the lag of an offset from a file excludes deleted records', async () => {
     writeFileSync(file, 't,0,0\n');
     await cli.text(['groups', 'reset-offsets', 'behind', '--from-file', file, '--execute']);

@@ -43,6 +43,9 @@ test('names the line of an invalid row instead of dropping it', () => {
 test('skips the rows of other groups only on request', () => {
   const content = 'g,a,0,5\nh,a,0,9\ng,b,1,6';
   assert.throws(() => parse(content), /f:2: .*--skip-other-groups/);
-  assert.deepEqual(parse(content, { skipOtherGroups: true }), OFFSETS);
-  assert.throws(() => parse('h,a,0,9', { skipOtherGroups: true }), /no offsets/);
+  const skipped: string[] = [];
+  const onSkippedGroups = (groupIds: readonly string[]): unknown => skipped.push(...groupIds);
+  assert.deepEqual(parse(`${content}\nh,b,1,9\ni,a,0,1`, { onSkippedGroups }), OFFSETS);
+  assert.throws(() => parse('h,a,0,9', { onSkippedGroups }), /no offsets for group g, only for h$/);
+  assert.deepEqual(skipped, ['h', 'i']);
 });

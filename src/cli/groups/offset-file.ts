@@ -10,7 +10,8 @@ export interface FileOffset extends TopicPartition {
 export interface OffsetFileOptions {
   /** Allows a leading column that names this group, as in the files that Kafka exports for several groups. */
   readonly groupId?: string;
-  readonly skipOtherGroups?: boolean;
+  /** If set, the rows of other groups are skipped instead of rejected, and it receives their names. */
+  readonly onSkippedGroups?: ((groupIds: readonly string[]) => void) | undefined;
   readonly minOffset?: number;
 }
 
@@ -20,7 +21,8 @@ export interface OffsetFileOptions {
  * @throws UsageError unless every row is valid
  */
 export function parseOffsetFile(path: string, content: string, options: OffsetFileOptions): FileOffset[] {
-  const { groupId, skipOtherGroups = false, minOffset = 0 } = options;
+  const { groupId, onSkippedGroups, minOffset = 0 } = options;
+  const skipped = new Set<string>();
   const rows = readRows(path, content);
   const hasGroups = groupId !== undefined && rows[0]?.cells.length === 4;
   const columns = [...(hasGroups ? ['group'] : []), 'topic', 'partition', 'offset'];
@@ -29,9 +31,12 @@ export function parseOffsetFile(path: string, content: string, options: OffsetFi
   if (hasHeader) rows.shift();
   const order = hasHeader ? header : columns;
   const offsets = rows.flatMap(({ line, cells }) => {
-    const [group, topic = '', partition = '', offset = ''] = ['group', 'topic', 'partition', 'offset'].map(
-      (name) => cells[order.indexOf(name)],
-    );
+    const [group = '', topic = '', partition = '', offset = ''] = [
+      'group',
+      'topic',
+      'partition',
+      'offset',
+    ].map((name) => cells[order.indexOf(name)]);
     const isValid =
       cells.length === columns.length &&
       topic !== '' &&
@@ -41,13 +46,17 @@ export function parseOffsetFile(path: string, content: string, options: OffsetFi
       throw new UsageError(`${path}:${line}: invalid row "${cells.join()}": expected ${order.join()}`);
     if (!hasGroups || group === groupId)
       return { topic, partition: Number(partition), offset: Number(offset) };
-    if (skipOtherGroups) return [];
+    skipped.add(group);
+    if (onSkippedGroups !== undefined) return [];
     throw new UsageError(
       `${path}:${line}: the row "${cells.join()}" has four columns, so it is for group "${group}" instead of ` +
         `"${groupId}"; correct it, or use --skip-other-groups`,
     );
   });
+  if (skipped.size > 0 && offsets.length === 0)
+    throw new UsageError(`${path} has no offsets for group ${groupId}, only for ${[...skipped].join(', ')}`);
   checkFileOffsets(path, offsets);
+  if (skipped.size > 0) onSkippedGroups?.([...skipped]);
   return offsets;
 }
 

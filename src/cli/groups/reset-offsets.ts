@@ -11,6 +11,7 @@ import {
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { formatTable } from '../output/table.ts';
+import { printWarning } from '../schemas/warning.ts';
 import { readTextFile } from '../text-file.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
 import { GROUP_TYPES } from './list.ts';
@@ -42,13 +43,7 @@ interface PlannedOffset extends TopicPartition {
 /** Implements `odradek groups reset-offsets`. */
 export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): Promise<void> {
   const target = parseResetTarget(flags);
-  const file =
-    target.kind === 'file'
-      ? parseOffsetFile(target.path, readTextFile(target.path, '--from-file'), {
-          groupId,
-          skipOtherGroups: flags.skipOtherGroups ?? false,
-        })
-      : null;
+  const file = target.kind === 'file' ? readOffsetFile(target.path, groupId, flags) : null;
   checkSelection(flags, file !== null);
   await withGroupSession(flags, async (session) => {
     const { groups } = session;
@@ -106,6 +101,13 @@ export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): P
     const applied = planned.filter((entry) => !failed.has(partitionKeyOf(entry)));
     if (applied.length > 0 || failed.size === 0) printPlan(session, applied, flags);
   });
+}
+
+function readOffsetFile(path: string, groupId: string, flags: ResetOffsetsFlags): FileOffset[] {
+  const report = (groupIds: readonly string[]): void =>
+    printWarning(`Skipped the rows of other groups in ${path}: ${groupIds.join(', ')}`);
+  const onSkippedGroups = flags.skipOtherGroups === true ? report : undefined;
+  return parseOffsetFile(path, readTextFile(path, '--from-file'), { groupId, onSkippedGroups });
 }
 
 /** @throws UsageError */
