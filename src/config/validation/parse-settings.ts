@@ -17,7 +17,7 @@ import { formatProblem, type Setting, type Settings } from '../settings.ts';
 import { topicConfigs } from '../tables/topic.ts';
 import type { TypedValue } from '../values.ts';
 import { looksLikeSetting } from '../redaction.ts';
-import { isProtective, protectionProblem } from './protective-settings.ts';
+import { isProtective, protectionProblem, settingWithSynonym } from './protective-settings.ts';
 
 export interface ParsedSettings {
   /** Values by name. A per-listener config keeps its `listener.name.{name}.` prefix. */
@@ -161,7 +161,8 @@ function misspellingProblem(settings: Settings, name: string, setting: Setting):
     .map((base) => {
       const maxRatio = isFromEnvironment ? MAX_VARIABLE_DISTANCE_RATIO : 1 / 3;
       const nearest = suggest(base, Math.min(maxRatio, MAX_TYPO_DISTANCE / base.length));
-      return nearest ?? abbreviatedSetting(base) ?? (isFromEnvironment ? null : settingWithSuffix(base));
+      const similar = settingWithSynonym(base) ?? nearest ?? abbreviatedSetting(base);
+      return similar ?? (isFromEnvironment ? null : (settingWithSuffix(base) ?? settingWithPrefix(base)));
     })
     .find((nearest) => nearest !== null);
   if (intended === undefined || !isProtective(intended)) return null;
@@ -197,6 +198,14 @@ function abbreviatedSetting(name: string): string | null {
 function settingWithSuffix(name: string): string | null {
   return (
     [...brokerConfigNames()].find((known) => name.includes('.') && known.replace(/^\w+\./, '') === name) ??
+    null
+  );
+}
+
+/** Finds the setting of which a name such as `log.flush.interval` lacks only the last word. */
+function settingWithPrefix(name: string): string | null {
+  return (
+    [...brokerConfigNames()].find((known) => name.includes('.') && known.replace(/\.\w+$/, '') === name) ??
     null
   );
 }

@@ -15,6 +15,25 @@ const PROTECTIVE_NAMES: readonly RegExp[] = [
   /replication\.factor|min\.(insync|isr)|^unclean\.leader\.election\.enable/,
 ];
 
+/** Common names for a durability setting that are too far from its own to count as a typo. */
+const SYNONYMS: readonly (readonly [RegExp, string])[] = [
+  [
+    /^((default|log|topic)\.)?min(imum)?\.?(isrs?|in\.?sync)(\.(replicas?|count|size))?$/,
+    'min.insync.replicas',
+  ],
+  [
+    /^((default|log|allow|enable)\.)?unclean\.(leader\.)?elections?(\.enabled?)?$/,
+    'unclean.leader.election.enable',
+  ],
+  [/^((default|num)\.(replicas|replication|rf)|topic\.replication\.factor)$/, 'default.replication.factor'],
+  [/^transaction\.state\.(log\.)?min\.in\.?sync/, 'transaction.state.log.min.isr'],
+  [/^share\.coordinator\.state\.(topic\.)?min\.in\.?sync/, 'share.coordinator.state.topic.min.isr'],
+];
+
+export function settingWithSynonym(name: string): string | null {
+  return SYNONYMS.find(([pattern]) => pattern.test(name.replaceAll('-', '.')))?.[1] ?? null;
+}
+
 export function isProtective(name: string): boolean {
   return PROTECTIVE_NAMES.some((pattern) => pattern.test(name)) && ignoredReason('broker', name) === null;
 }
