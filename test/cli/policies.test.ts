@@ -80,3 +80,18 @@ test('topic policies', async (t) => {
     );
   });
 });
+
+test('a policy needs --force while a voter is not known to enforce it, even the first', async (t) => {
+  const cluster = await NodeCluster.prepare(t, {
+    voters: 'configured',
+    nodes: [1, 2, 3].map((id) => ({ id, roles: 'broker,controller', program: ODRADEK_NODE })),
+  });
+  await cluster.format([1, 2]);
+  await cluster.start([1, 2]);
+  const cli = new Cli(cluster.node(1).process.bootstrap);
+  const set = ['policies', 'set', 'p', 'topics=*'];
+  const { code, stderr } = await cli.failure(set);
+  assert.match(`${code} ${stderr}`, /^1 .*Controller 3 has not registered support.*--force/);
+  assert.deepEqual(await cli.json(['policies', 'list']), []);
+  assert.match(await cli.text([...set, '--force']), /^Set policy p/);
+});

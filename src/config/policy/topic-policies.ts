@@ -108,3 +108,10 @@ function usageOf(configs: RawConfigs): Record<keyof typeof LIMITS, number> {
 function policyEntries(configs: RawConfigs): (readonly [string, string])[] {
   return [...configs].filter(([name]) => isPolicyConfig(name));
 }
+
+export function describeUnawareVoter(id: number): { readonly message: string; readonly action: string } {
+  return {
+    message: `Controller ${id} has not registered support for topic policies, and may ignore them while it is active.`,
+    action: 'Run Odradek 0.4.0 or later on it, with metadata.version 3.7 or later.',
+  };
+}

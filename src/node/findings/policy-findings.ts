@@ -1,4 +1,4 @@
-import { parsePolicies } from '../../config/policy/topic-policies.ts';
+import { describeUnawareVoter, parsePolicies } from '../../config/policy/topic-policies.ts';
 import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { Finding } from '../../protocol/extensions/node-findings.ts';
 import type { NodeContext } from '../node-context.ts';
@@ -14,8 +14,7 @@ export function policyFindings({ quorumMember }: NodeParts, context: NodeContext
     (id): Finding => ({
       severity: 'warning',
       code: 'policies_not_enforced',
-      message: `Controller ${id} has not registered support for topic policies, and may ignore them while it is active.`,
-      action: 'Run Odradek 0.4.0 or later on it, with metadata.version 3.7 or later.',
+      ...describeUnawareVoter(id),
     }),
   );
   const [problem] = policies.flatMap(({ problems }) => problems);
