@@ -283,7 +283,13 @@ test('with a dead broker, results are partial and a reassignment to it can be ca
       [1, 1, 2, null],
     );
   });
+  const throttled = async () =>
+    (await api.ok(TopicConfigs, 'GET /topics/degraded/configs')).configs.find(
+      ({ name }) => name === 'follower.replication.throttled.replicas',
+    )?.value;
+  await retryUntilPasses(async () => assert.equal(await throttled(), '0:2,0:3'));
   await api.ok(PartitionResults, 'POST /topics/degraded/reassignment/cancel', {});
+  await retryUntilPasses(async () => assert.equal(await throttled(), ''));
   const [restored] = (await describe('degraded')).partitions;
   assert.deepEqual([restored?.replicas, restored?.reassignment], [[1], null]);
 });

@@ -88,7 +88,7 @@ export function ReassignDialog({ topic, onChange, onClose }: TopicDialogProps): 
       <Notice>
         {moves.length === 0
           ? 'Propose a plan or edit the target replicas.'
-          : `This changes ${formatCount(moves.length, 'partition')} and copies ${formatCount(copies.length, 'replica')}${copyBytes}. It sets no replication throttle.`}
+          : `This changes ${formatCount(moves.length, 'partition')} and copies ${formatCount(copies.length, 'replica')}${copyBytes}. An Odradek controller throttles it like the balancer's moves.`}
       </Notice>
     </FormDialog>
   );

@@ -47,7 +47,8 @@ export interface OngoingReassignment extends TopicPartition {
 /**
  * Starts or cancels partition reassignments (KIP-455).
  * @param allowReplicationFactorChange has no effect on brokers that predate KIP-860
- * @param throttleBytesPerSecond if positive, the controller throttles the reassignments until they end
+ * @param throttleBytesPerSecond if positive or `BALANCER_THROTTLE`, the controller throttles the
+ * reassignments until they end
  * @throws ClientError if the first request fails. If a later one fails, the results report that error for
  * its partitions and for those not yet sent.
  */

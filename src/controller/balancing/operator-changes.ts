@@ -8,7 +8,7 @@ import type { ReplicaMove } from '../../placement/throttle-configs.ts';
 import { targetReplicas } from '../partitions/reassignment.ts';
 import { unlistBrokers } from './broker-lists.ts';
 import { isOwnedMove, ownershipRecord } from './owned-moves.ts';
-import { throttleRecords } from './throttles.ts';
+import { type Owner, throttleRecords } from './throttles.ts';
 
 /**
  * Collects the records of an AlterPartitionReassignments request. The operator prevails over the balancer:
@@ -44,11 +44,11 @@ export class OperatorChanges {
   }
 
   /** @param bytesPerSecond 0 for no throttle */
-  *finish(bytesPerSecond: number): Steps<MetadataRecord[]> {
+  *finish(bytesPerSecond: number, owner: Owner): Steps<MetadataRecord[]> {
     const copies = bytesPerSecond > 0 ? this.#copies : [];
     const rate = Math.min(bytesPerSecond, Number.MAX_SAFE_INTEGER);
     return [
-      ...(yield* throttleRecords(this.#image, copies, 'operator', rate)),
+      ...(yield* throttleRecords(this.#image, copies, owner, rate)),
       ...this.#records,
       ...unlistBrokers(this.#image, DRAIN_CONFIG, this.#receivers),
     ];

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DRAIN_CONFIG } from '../../placement/balancer-status.ts';
+import { BALANCER_THROTTLE } from '../../protocol/extensions/balancer-messages.ts';
 import { BalancerHarness } from '../testing/balancer-harness.ts';
 
 const RATE = 'leader.replication.throttled.rate';
@@ -39,6 +40,15 @@ test("the balancer leaves an operator's throttles alone, and applies a new rate 
   assert.deepEqual(leaderThrottles(cluster), [...MANUAL, `4:2 ${RATE}=104857600`]);
   cluster.setConfig('odradek.balancer.throttle.bytes.per.second', '9');
   assert.deepEqual(leaderThrottles(cluster), [...MANUAL, `4:2 ${RATE}=9`]);
+  cluster.isCopying = true;
+  cluster.runMinutes(1);
+  assert.deepEqual(cluster.leftovers, MANUAL);
+});
+
+test("a reassignment at the balancer's rate leaves an operator's throttles alone", () => {
+  const cluster = manuallyThrottled();
+  cluster.reassign('t', 0, [2], BALANCER_THROTTLE);
+  assert.deepEqual(leaderThrottles(cluster), [...MANUAL, `4:2 ${RATE}=104857600`]);
   cluster.isCopying = true;
   cluster.runMinutes(1);
   assert.deepEqual(cluster.leftovers, MANUAL);

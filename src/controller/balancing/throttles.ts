@@ -33,7 +33,7 @@ const SWEEP_PAUSE_MS_PER_ENTRY = 0.2;
 
 /** Only an operator's throttle overrides one that is already set. */
 const OWNERS = ['operator', 'balancer'] as const;
-type Owner = (typeof OWNERS)[number];
+export type Owner = (typeof OWNERS)[number];
 
 /** Returns the records that throttle moves. They must be in the same batch as the moves. */
 export function* throttleRecords(

@@ -6,6 +6,7 @@ import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
+import { BALANCER_THROTTLE } from '../../protocol/extensions/balancer-messages.ts';
 import { checkReassignmentPolicy } from '../configs/policy-checks.ts';
 import {
   allPartitions,
@@ -54,7 +55,12 @@ export function* alterReassignments(
     responses.push({ name, partitions: partitionResponses });
   }
   const { throttleBytesPerSecond = 0 } = request;
-  const records = yield* changes.finish(throttleBytesPerSecond);
+  const records = yield* throttleBytesPerSecond === BALANCER_THROTTLE
+    ? changes.finish(
+        context.configRules.balancer(context.state.image.configs).bytesPerSecond ?? 0,
+        'balancer',
+      )
+    : changes.finish(throttleBytesPerSecond, 'operator');
   const response = {
     throttleTimeMs: 0,
     allowReplicationFactorChange: request.allowReplicationFactorChange,

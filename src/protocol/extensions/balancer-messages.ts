@@ -44,9 +44,12 @@ export const DiskHeartbeatResponse = message(BrokerHeartbeatResponse, () => ({
   wantsDiskReport: bool('0+', { tag: BALANCER_TAG, default: false }),
 }));
 
+/** Selects the balancer's rate, which leaves an operator's throttles in place. */
+export const BALANCER_THROTTLE = -1;
+
 export const ThrottledReassignmentsRequest = message(AlterPartitionReassignmentsRequest, () => ({
   ...AlterPartitionReassignmentsRequest.fields(),
-  /** If positive, the controller throttles these reassignments until they end. */
+  /** If positive or `BALANCER_THROTTLE`, the controller throttles these reassignments until they end. */
   throttleBytesPerSecond: int64('0+', { tag: BALANCER_TAG, default: 0 }),
 }));
 

@@ -10,6 +10,7 @@ import {
   planReassignments,
   warningsOf,
 } from '../../../client/admin/reassignment-plan.ts';
+import { BALANCER_THROTTLE } from '../../../protocol/extensions/balancer-messages.ts';
 import type { Caller } from '../../auth/caller.ts';
 import { ApiError, kafkaError } from '../../http/api-error.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
@@ -67,32 +68,18 @@ export const REPLICA_ROUTES: readonly Route[] = [
     path: '/topics/{topic}/reassignment',
     tag: 'Topics',
     summary: 'Start reassigning partitions',
-    description: 'The description of the topic shows the progress.',
+    description:
+      'An Odradek controller throttles the copies to `odradek.balancer.throttle.bytes.per.second`, unless ' +
+      'another throttle is set. The description of the topic shows the progress.',
     params: TopicParams,
     query: ForceQuery,
     body: NewReassignment,
     authorize: onCluster('ALTER'),
     response: PartitionResults,
     async handle(context) {
-      const {
-        caller,
-        params: { topic },
-        body,
-      } = context;
-      await requireSafe(context, topic, { action: 'reassign', partitions: body.partitions });
-      const moves = body.partitions.map((entry) => ({ ...entry, topic }));
-      const results = await alterReassignments(caller.admin, moves, mayChangeFactor);
-      const accepted = succeededPartitions(results);
-      const targets = new Map(moves.map(({ partition, replicas }) => [partition, replicas]));
-      // The replica list starts with the target, both during the reassignment and after it.
-      await waitForTopic(caller, topic, ({ partitions }) =>
-        partitions.every(
-          ({ partitionIndex, replicaNodes }) =>
-            !accepted.has(partitionIndex) ||
-            targets.get(partitionIndex)?.every((id, i) => replicaNodes[i] === id),
-        ),
-      );
-      return toPartitionResults(results);
+      const { caller, params, body } = context;
+      await requireSafe(context, params.topic, { action: 'reassign', partitions: body.partitions });
+      return await startReassignment(caller, params.topic, body);
     },
   }),
   jsonRoute({
@@ -150,6 +137,26 @@ async function electPreferredLeaders(
   await waitForTopic(caller, topic, ({ partitions }) =>
     partitions.every(
       (entry) => !elected.has(entry.partitionIndex) || entry.leaderId === entry.replicaNodes[0],
+    ),
+  );
+  return toPartitionResults(results);
+}
+
+async function startReassignment(
+  caller: Caller,
+  topic: string,
+  plan: NewReassignment,
+): Promise<PartitionResults> {
+  const moves = plan.partitions.map((entry) => ({ ...entry, topic }));
+  const results = await alterReassignments(caller.admin, moves, mayChangeFactor, BALANCER_THROTTLE);
+  const accepted = succeededPartitions(results);
+  const targets = new Map(moves.map(({ partition, replicas }) => [partition, replicas]));
+  // The replica list starts with the target, both during the reassignment and after it.
+  await waitForTopic(caller, topic, ({ partitions }) =>
+    partitions.every(
+      ({ partitionIndex, replicaNodes }) =>
+        !accepted.has(partitionIndex) ||
+        targets.get(partitionIndex)?.every((id, i) => replicaNodes[i] === id),
     ),
   );
   return toPartitionResults(results);
