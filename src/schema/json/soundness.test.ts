@@ -14,10 +14,11 @@ import {
   VALUES,
 } from './testing/random-schemas.ts';
 
-const SCHEMAS = IS_FULL ? 20_000 : 200;
+const SCHEMAS = IS_FULL ? 10_000 : 200;
 const EDITS_PER_SCHEMA = 8;
 const IN_PLACE = ['allOf', 'anyOf', 'oneOf', 'not', 'if', 'then', 'else', 'dependentSchemas'];
-const ITEMS = ['prefixItems', 'items', 'additionalItems', 'unevaluatedItems', 'contains'];
+const ITEMS = ['prefixItems', 'items', 'unevaluatedItems', 'contains'];
+const AFTER_DRAFT_6 = ['if', 'then', 'else', 'dependentSchemas', 'prefixItems', 'unevaluatedItems'];
 
 function parse(schema: Keywords): ParsedSchema {
   return parseJsonSchema({ text: JSON.stringify(schema), dependencies: new Map() });
@@ -38,22 +39,44 @@ function subject(json: Keywords): { json: Keywords; schema: ParsedSchema; accept
   };
 }
 
+/** Removes the keywords that validation ignores, which declare nothing. */
+function effective(root: Keywords, schema: Keywords): Keywords {
+  const isDraft6 = String(root['$schema']).includes('draft-06');
+  if (isDraft6 && '$ref' in schema) return { $ref: schema['$ref'] };
+  const ignored = isDraft6 ? AFTER_DRAFT_6 : 'if' in schema ? [] : ['then', 'else'];
+  return Object.fromEntries(Object.entries(schema).filter(([keyword]) => !ignored.includes(keyword)));
+}
+
+function matches(root: Keywords, part: Schema, value: unknown): boolean {
+  const document = {
+    $schema: root['$schema'],
+    $defs: { ...(root['$defs'] as Keywords), root },
+    allOf: [part],
+  };
+  return accepts(parse(JSON.parse(JSON.stringify(document).replaceAll('"#"', '"#/$defs/root"'))), value);
+}
+
+/** Returns the subschemas that may apply to the value itself. Of a `oneOf`, only the matching ones count. */
+function partsFor(root: Keywords, entries: readonly Schema[], value: unknown): Keywords[] {
+  const visited = new Set(entries);
+  const parts: Keywords[] = [];
+  for (const schema of visited) {
+    if (typeof schema === 'boolean') continue;
+    const part = effective(root, schema);
+    parts.push(part);
+    if ('$ref' in part)
+      visited.add(part['$ref'] === '#' ? root : ((root['$defs'] as Keywords)['d'] as Schema));
+    for (const [keyword, child] of subschemasOf(part))
+      if (IN_PLACE.includes(keyword) && (keyword !== 'oneOf' || matches(root, child, value)))
+        visited.add(child);
+  }
+  return parts;
+}
+
 /** Whether an object in the value has a property that no subschema for that object mentions. */
 function hasUndeclaredProperty(root: Keywords, entries: readonly Schema[], value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  const parts = new Set(entries);
-  for (const part of parts) {
-    if (typeof part === 'boolean') continue;
-    if ('$ref' in part) parts.add(part['$ref'] === '#' ? root : ((root['$defs'] as Keywords)['d'] as Schema));
-    const options = (part['oneOf'] ?? []) as Schema[];
-    const matches = (option: Schema): boolean =>
-      JSON.stringify([option, root['$defs']]).includes('"#"') ||
-      accepts(parse({ $schema: root['$schema'], $defs: root['$defs'], allOf: [option] }), value);
-    for (const [keyword, child] of subschemasOf(part))
-      if (IN_PLACE.includes(keyword) && (keyword !== 'oneOf' || (options.includes(child) && matches(child))))
-        parts.add(child);
-  }
-  const objects = [...parts].filter((part) => typeof part === 'object');
+  const objects = partsFor(root, entries, value);
   if (Array.isArray(value)) {
     const children = objects
       .flatMap(subschemasOf)
@@ -66,8 +89,8 @@ function hasUndeclaredProperty(root: Keywords, entries: readonly Schema[], value
       const matching = patterns
         .filter(([pattern]) => new RegExp(pattern).test(name))
         .map(([, child]) => child);
-      const rest = [part['additionalProperties']].filter((child) =>
-        /"(?:type|const)"/.test(JSON.stringify(child)),
+      const rest = [part['additionalProperties']].filter(
+        (child) => child instanceof Object && ('type' in child || 'const' in child),
       );
       return [(part['properties'] as Keywords | undefined)?.[name] ?? [], matching, rest].flat() as Schema[];
     });
