@@ -329,12 +329,9 @@ test('the error for an HTTPS registry names the setting that is missing', async 
   assert.match((await odradek('schemas mode', '', 1, `http://${address}`)).stderr, /https:\/\/ address/);
   const { stderr } = await odradek('schemas mode', '', 1, `https://${address}`);
   const [, property] = /set the client property (\S+)/.exec(stderr) ?? [];
-  await odradek(
-    `schemas mode -X ${property}=${file('ca.crt', testCa.certificate)}`,
-    '',
-    0,
-    `https://${address}`,
-  );
+  const ca = file('ca.crt', testCa.certificate);
+  for (const name of [property, 'ssl.truststore.location'])
+    await odradek(`schemas mode -X ${name}=${ca}`, '', 0, `https://${address}`);
 });
 
 test('logical types, integer keys and a context apply to produce and consume', async () => {

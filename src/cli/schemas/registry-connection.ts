@@ -13,8 +13,8 @@ import { type ClientProperties, readClientProperties } from '../profile/client-p
 import { resolveConnectionProperties } from '../profile/connection.ts';
 import { resolveClientProperties } from '../profile/property-names.ts';
 import { ProfileStore } from '../profile/profile-store.ts';
-import { readTextFile } from '../text-file.ts';
 import { DEFAULT_REGISTRY_URL, type RegistryFlags } from './registry-options.ts';
+import { REGISTRY_CA_PROPERTY, registryCa } from './registry-trust.ts';
 
 const URL_PROPERTY = 'schema.registry.url';
 const URL_ENV_VAR = 'ODRADEK_SCHEMA_REGISTRY_URL';
@@ -22,7 +22,6 @@ const URL_ENV_VAR = 'ODRADEK_SCHEMA_REGISTRY_URL';
 const NO_REGISTRY = 'none';
 const CREDENTIALS_SOURCE = 'basic.auth.credentials.source';
 const USER_INFO = 'basic.auth.user.info';
-const CA_PROPERTIES = ['schema.registry.ssl.ca.location', 'schema.registry.ssl.truststore.location'];
 
 /**
  * Sends no request. The URL may be a comma-separated list, whose entries are tried in order.
@@ -37,16 +36,16 @@ export function connectRegistry(flags: RegistryFlags): RegistryClient {
       ),
     );
   const timeoutMs = parseTimeoutMs(flags);
-  const options = { authorization: authorizationOf(properties), ca: readCa(properties) };
+  const authorization = authorizationOf(properties);
   const transports = (urls ?? defaultUrl(flags))
     .split(',')
-    .map((url) => httpRegistryTransport({ url: url.trim(), ...options }));
+    .map((url) => httpRegistryTransport({ url: url.trim(), authorization, ca: registryCa(url, properties) }));
   return new RegistryClient(async (method, path, body) => {
     const response = await withTimeout(sendToFirstReachable(transports, [method, path, body]), timeoutMs);
     if (response.status !== 401) return response;
     const hint = `set the client property ${USER_INFO}=USER:PASSWORD or ${CREDENTIALS_SOURCE}=SASL_INHERIT`;
     const problem =
-      options.authorization === undefined ? `requires credentials; ${hint}` : 'rejected the credentials';
+      authorization === undefined ? `requires credentials; ${hint}` : 'rejected the credentials';
     throw new RegistryError(401, 401, `The schema registry ${problem}`);
   });
 }
@@ -135,14 +134,6 @@ function saslCredentials(properties: ClientProperties): string {
   throw new UsageError('SASL_INHERIT requires a valid sasl.jaas.config with a username and a password');
 }
 
-function readCa(properties: ClientProperties): string | undefined {
-  const name = CA_PROPERTIES.find((candidate) => properties.get(candidate));
-  if (name === undefined) return undefined;
-  const pem = readTextFile(properties.get(name) ?? '', name);
-  if (pem.includes('-----BEGIN CERTIFICATE-----')) return pem;
-  throw new UsageError(`${name} must name a PEM file with CA certificates`);
-}
-
 async function sendToFirstReachable(
   transports: readonly RegistryTransport[],
   request: Parameters<RegistryTransport>,
@@ -163,7 +154,7 @@ async function sendToFirstReachable(
 function adviceFor(problems: readonly RegistryError[]): string {
   const codes = problems.map(({ cause }) => (cause as NodeJS.ErrnoException | undefined)?.code ?? '');
   if (codes.some((code) => UNTRUSTED_CODES.has(code)))
-    return `set the client property ${CA_PROPERTIES[0]} to the PEM file of its CA`;
+    return `set the client property ${REGISTRY_CA_PROPERTY} to the PEM file of its CA`;
   const advice = 'use --schema-registry-url to select another registry';
   return codes.includes('ECONNRESET') ? `${advice}, or its https:// address` : advice;
 }
