@@ -47,9 +47,9 @@ export interface RegistryConfig extends BindAddress {
 /** A schema registry that runs elsewhere. */
 export interface ExternalRegistryConfig {
   readonly url: string;
-  /** `user:password` for Basic authentication. */
-  readonly userInfo: string | null;
-  /** Whether to send each caller's own password or token instead of `userInfo`. */
+  /** The value of the Authorization header. */
+  readonly authorization?: string | undefined;
+  /** Whether to send each caller's own password or token instead of `authorization`. */
   readonly inheritsCredentials: boolean;
   /** PEM certificates to trust in place of Node's defaults. */
   readonly ca?: readonly string[] | undefined;

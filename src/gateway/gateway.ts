@@ -10,12 +10,7 @@ import { RegistryClient } from '../schema/registry-client.ts';
 import { providerSources } from '../io/process/provider-sources.ts';
 import { clientSecurity } from '../security/client-security.ts';
 import { ROUTES } from './api/routes.ts';
-import {
-  AccessControl,
-  basicAuthorization,
-  formatAuthorization,
-  type Identity,
-} from './auth/access-control.ts';
+import { AccessControl, formatAuthorization, type Identity } from './auth/access-control.ts';
 import { Authenticator, clientOptionsFor } from './auth/authenticator.ts';
 import type { GatewayPorts } from './auth/caller.ts';
 import { AuthorizingRegistryClient } from './auth/registry-acls.ts';
@@ -122,10 +117,9 @@ function localRegistryClient(registry: RegistryService, { caller }: Identity): R
 }
 
 function externalRegistryClients(
-  { url, userInfo, inheritsCredentials, ca }: ExternalRegistryConfig,
+  { url, authorization, inheritsCredentials, ca }: ExternalRegistryConfig,
   lifetime: Lifetime,
 ): (identity: Identity) => RegistryClient {
-  const authorization = userInfo === null ? undefined : basicAuthorization(userInfo);
   const shared = httpRegistryTransport({ url, authorization, ca });
   if (inheritsCredentials) {
     // Credentials in the URL would apply to every user who signed in with a certificate.

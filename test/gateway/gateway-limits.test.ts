@@ -216,7 +216,7 @@ test("an external registry's shared credentials do not exceed a user's ACLs", as
     overrides: {
       externalRegistry: {
         url: broker.schemaRegistryUrl,
-        userInfo: `node:${NODE_PASSWORD}`,
+        authorization: `Basic ${btoa(`node:${NODE_PASSWORD}`)}`,
         inheritsCredentials: false,
       },
     },
@@ -264,7 +264,7 @@ test("a user who has no password to inherit does not get the credentials in the 
   const gateway = await startTestGateway({
     bootstrap: `127.0.0.1:${sslPort}`,
     properties: MUTUAL_TLS,
-    overrides: { externalRegistry: { url, userInfo: null, inheritsCredentials: true } },
+    overrides: { externalRegistry: { url, inheritsCredentials: true } },
   });
   t.after(() => gateway.close());
   const { certificate, key } = certificateFor('alice');

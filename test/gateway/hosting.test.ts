@@ -145,6 +145,23 @@ test('with a keystore both servers use HTTPS, and a port in use fails startup', 
   });
 });
 
+test("a console reads an external registry's settings as the command line does", () => {
+  const registryWith = (...property: string[]) =>
+    consoleGatewayConfig({
+      bootstrapServer: ['127.0.0.1:1'],
+      property,
+      timeout: '30s',
+      host: '127.0.0.1',
+      port: '0',
+      pathPrefix: '',
+      schemaRegistryTopic: '_schemas',
+    }).externalRegistry;
+  const url = 'schema.registry.url=http://127.0.0.1:1';
+  assert.equal(registryWith(url, 'bearer.auth.token=t')?.authorization, 'Bearer t');
+  assert.equal(registryWith(url, 'basic.auth.user.info=a:b')?.authorization, 'Basic YTpi');
+  assert.equal(registryWith('schema.registry.url=none'), null);
+});
+
 test("a console trusts the CA of an external registry through its own setting or the cluster's", async (t) => {
   const directory = temporaryDirectory('gateway');
   t.after(directory.remove);

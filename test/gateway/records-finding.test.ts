@@ -348,7 +348,7 @@ test('reads that need a schema fail while the registry is down', async (t) => {
   const gateway = await startTestGateway({
     bootstrap: broker.bootstrapServers,
     overrides: {
-      externalRegistry: { url: `http://127.0.0.1:${port}`, userInfo: null, inheritsCredentials: false },
+      externalRegistry: { url: `http://127.0.0.1:${port}`, inheritsCredentials: false },
     },
   });
   t.after(() => gateway.close());

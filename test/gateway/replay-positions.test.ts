@@ -224,6 +224,7 @@ test('a position outlasts all retention, and the open transaction of another rep
   assert.equal((await run(request)).written, 0);
   assert.deepEqual(await valuesIn('kept-copy'), ['a', 'b']);
 
+  await fixture.api.fails(/UNSAFE_CHANGE.*write their records again/, `DELETE /topics/${REPLAY_TOPIC}`);
   const [described] = await fixture.admin.describeTopicConfigs([REPLAY_TOPIC]);
   assert.partialDeepStrictEqual(described?.configs, [{ name: 'cleanup.policy', value: 'compact' }]);
   assert.doesNotMatch(

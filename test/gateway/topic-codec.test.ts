@@ -311,7 +311,7 @@ test("a schema that the user's ACLs hide is neither used nor replaced by a visib
   const secured = await startTestGateway({
     bootstrap: `127.0.0.1:${saslPort}`,
     properties: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
-    overrides: { externalRegistry: { url: gateway.registryUrl, userInfo: null, inheritsCredentials: false } },
+    overrides: { externalRegistry: { url: gateway.registryUrl, inheritsCredentials: false } },
   });
   t.after(() => secured.close());
   const acl = {

@@ -9,6 +9,7 @@ import { providerSources } from '../../io/process/provider-sources.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import type { ClientProperties } from '../profile/client-properties.ts';
 import { resolveConnectionProperties } from '../profile/connection.ts';
+import { authorizationOf, NO_REGISTRY } from '../schemas/registry-connection.ts';
 import { registryCa } from '../schemas/registry-trust.ts';
 import type { ConsoleFlags } from './flags.ts';
 
@@ -61,11 +62,12 @@ export function consoleGatewayConfig(flags: ConsoleFlags): GatewayConfig {
 
 function externalRegistry(flags: ConsoleFlags, properties: ClientProperties): ExternalRegistryConfig | null {
   const url = flags.schemaRegistryUrl ?? properties.get('schema.registry.url')?.split(',')[0]?.trim();
-  if (url === undefined) return null;
+  if (url === undefined || url === NO_REGISTRY) return null;
+  const inheritsCredentials = properties.get('basic.auth.credentials.source')?.trim() === 'SASL_INHERIT';
   return {
     url,
-    userInfo: properties.get('basic.auth.user.info') ?? null,
-    inheritsCredentials: properties.get('basic.auth.credentials.source')?.trim() === 'SASL_INHERIT',
+    authorization: inheritsCredentials ? undefined : authorizationOf(properties),
+    inheritsCredentials,
     ca: registryCa(url, properties),
   };
 }

@@ -19,7 +19,7 @@ import { REGISTRY_CA_PROPERTY, registryCa } from './registry-trust.ts';
 const URL_PROPERTY = 'schema.registry.url';
 const URL_ENV_VAR = 'ODRADEK_SCHEMA_REGISTRY_URL';
 /** In place of a URL, this rules out the default registry too. */
-const NO_REGISTRY = 'none';
+export const NO_REGISTRY = 'none';
 const CREDENTIALS_SOURCE = 'basic.auth.credentials.source';
 const USER_INFO = 'basic.auth.user.info';
 
@@ -107,7 +107,7 @@ function findRemoteAddress(flags: RegistryFlags): string | undefined {
 }
 
 /** Returns undefined if there are no credentials, or if they are part of the URL. */
-function authorizationOf(properties: ClientProperties): string | undefined {
+export function authorizationOf(properties: ClientProperties): string | undefined {
   const get = (name: string): string | undefined =>
     properties.get(name) || properties.get(`schema.registry.${name}`) || undefined;
   const token = get('bearer.auth.token');

@@ -113,6 +113,6 @@ export function formatAuthorization(credentials: Credentials | null): string | u
   return basicAuthorization(`${credentials.username}:${credentials.password}`);
 }
 
-export function basicAuthorization(userInfo: string): string {
+function basicAuthorization(userInfo: string): string {
   return `Basic ${Buffer.from(userInfo).toString('base64')}`;
 }

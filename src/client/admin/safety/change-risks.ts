@@ -1,4 +1,5 @@
 /** Finds the risks of a change that the cluster would accept, for the CLI, the HTTP API and the console. */
+import { REPLAY_TOPIC } from '../../../base/replay-topic.ts';
 import { ClientError } from '../../client-error.ts';
 import { REMOTE_METADATA_TOPIC } from '../../metadata-cache.ts';
 import type { Admin } from '../admin.ts';
@@ -44,6 +45,14 @@ const INTERNAL_TOPICS: ReadonlyMap<string, InternalTopic> = new Map<string, Inte
     },
   ],
   [
+    REPLAY_TOPIC,
+    {
+      code: 'INTERNAL_TOPIC',
+      consequence: 'make replays write their records again',
+      requiredConfigs: COMPACTED,
+    },
+  ],
+  [
     REMOTE_METADATA_TOPIC,
     {
       code: 'REMOTE_METADATA_TOPIC',
@@ -74,7 +83,7 @@ function checkInternalTopics(change: TopicChange): Risk[] {
           change.resource.name === topic &&
           change.changes.some(isHarmful)
         : 'topics' in change && change.topics.includes(topic);
-    const message = `The brokers store their own state in ${topic}. This change can ${consequence}.`;
+    const message = `The cluster stores its own state in ${topic}. This change can ${consequence}.`;
     return isAffected ? { code, message, isBlocking: true } : [];
   });
 }
