@@ -104,3 +104,11 @@ function normalize(key: string, value: unknown): unknown {
   const fields = Object.entries(value).filter(([name]) => !BROKER_SPECIFIC_FIELDS.has(name));
   return Object.fromEntries(fields.map(([name, field]) => [name, normalize(name, field)]));
 }
+
+/** Replaces Kafka's default of `share.isolation.level` with Odradek's in the JSON of a described config. */
+export function withOdradekDefaults(kafkaJson: string): string {
+  return kafkaJson.replaceAll(
+    /(?<="name":"share\.isolation\.level","value":")read_uncommitted(?="[^{}]*[sS]ource":5)/g,
+    'read_committed',
+  );
+}

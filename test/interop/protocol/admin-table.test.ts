@@ -7,7 +7,11 @@ import { Admin } from '../../../src/client/admin/admin.ts';
 import { CLUSTER_CASES } from '../../harness/tables/admin-broker-cases.ts';
 import { CONFIG_CASES } from '../../harness/tables/admin-config-cases.ts';
 import type { AdminCase } from '../../harness/tables/admin-requests.ts';
-import { runAdminCase, describeRemainingTopics } from '../../harness/tables/admin-table.ts';
+import {
+  runAdminCase,
+  describeRemainingTopics,
+  withOdradekDefaults,
+} from '../../harness/tables/admin-table.ts';
 import { TOPIC_CASES } from '../../harness/tables/admin-topic-cases.ts';
 import type { BrokerProcess } from '../../harness/brokers/broker-process.ts';
 import { prepareKafka } from '../../harness/brokers/kafka-broker.ts';
@@ -66,6 +70,7 @@ test('Odradek responds to admin requests the same way as Apache Kafka, except fo
   const kafka = await prepareKafka(tools, directory.path, SETTINGS);
   const expected = await collectResponses(kafka.process, kafka.dataDirectory);
   assert.ok(expected.size > 200);
+  for (const [name, responses] of expected) expected.set(name, responses.map(withOdradekDefaults));
 
   const mismatches = [...expected].filter(
     ([name, responses]) => actual.get(name)?.join() !== responses.join(),
