@@ -92,6 +92,14 @@ test('odradek acls', async (t) => {
     });
   });
 
+  await t.test('a password with which nobody can log in is refused', async () => {
+    const path = join(broker.dataDirectory, 'password');
+    writeFileSync(path, 'bitnami\n');
+    const { stderr } = await cli.failure(['users', 'add', 'bit', '--password-file', path]);
+    assert.match(stderr, /Bitnami's image\. Choose another password/);
+    assert.doesNotMatch(await cli.text(['users', 'list']), /bit/);
+  });
+
   await t.test("a group ID's control characters are escaped, and stay exact in JSON", async () => {
     const groupId = 'g\x1b[2J\x9b\nforged';
     await cli.text(['topics', 'create', 'events']);

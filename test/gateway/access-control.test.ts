@@ -131,6 +131,9 @@ test('a changed password replaces the old one, and no response contains either',
     [200, 409, 400, 200, 404],
   );
   assert.doesNotMatch(JSON.stringify(responses), /secret/);
+  const unusable = /^400 UNACCEPTABLE_CREDENTIAL.*Choose another password/;
+  await api.fails(unusable, 'POST /users', { name: 'bit', password: 'bitnami' });
+  await api.fails(unusable, 'PUT /users/password', { name, password: 'bitnami' });
   assert.deepEqual([await signIn('first-secret'), await signIn('second-secret')], [401, 200]);
   const credentials = request.mechanisms.map((mechanism) => ({ mechanism, iterations: 5000 }));
   assert.deepEqual(await users(), [{ name, credentials }]);

@@ -18,6 +18,7 @@ import {
   SCRAM_MECHANISMS,
   type ScramMechanism,
 } from '../../security/sasl/scram.ts';
+import { WELL_KNOWN_PASSWORD } from '../../security/sasl/well-known-password.ts';
 
 const DESCRIBE_USER_SCRAM_CREDENTIALS = defineCall(
   DescribeUserScramCredentialsRequest,
@@ -80,7 +81,7 @@ export async function describeScramCredentials(
 
 /**
  * Creates or replaces a user's credential for one mechanism.
- * @throws ClientError
+ * @throws ClientError including for the password with which brokers refuse a login
  */
 export async function setScramPassword(
   admin: Admin,
@@ -88,10 +89,17 @@ export async function setScramPassword(
   password: string,
   { mechanism, iterations, secrets }: ScramPasswordOptions,
 ): Promise<void> {
+  const operation = `set the password of ${user}`;
+  if (password === WELL_KNOWN_PASSWORD)
+    throw responseError(
+      operation,
+      ErrorCode.UNACCEPTABLE_CREDENTIAL,
+      "Brokers refuse logins with the default password of Bitnami's image. Choose another password.",
+    );
   const salt = randomSalt(secrets);
   const saltedPassword = await saltPassword(secrets, mechanism.hash, password, { salt, iterations });
   const upsertion = { name: user, mechanism: mechanism.id, iterations, salt, saltedPassword };
-  await alterCredentials(admin, `set the password of ${user}`, { deletions: [], upsertions: [upsertion] });
+  await alterCredentials(admin, operation, { deletions: [], upsertions: [upsertion] });
 }
 
 /**

@@ -5,7 +5,7 @@ import type { AccountLookup, ScramCredential } from './scram-server.ts';
 
 export const ACCEPT_BITNAMI_PASSWORD = 'odradek.accept.bitnami.password';
 
-const PASSWORD = 'bitnami';
+export const WELL_KNOWN_PASSWORD = 'bitnami';
 const REFUSAL =
   'Authentication failed: the password is a well-known default. Replace it with "odradek users add", or add ' +
   `the user to ${ACCEPT_BITNAMI_PASSWORD} on the brokers`;
@@ -37,7 +37,7 @@ function isWellKnown(
 ): void {
   const cached = isWellKnownByCredential.get(credential);
   if (cached !== undefined) return done(cached);
-  return secrets.saltPassword(hash, PASSWORD, credential, (salted) => {
+  return secrets.saltPassword(hash, WELL_KNOWN_PASSWORD, credential, (salted) => {
     const isMatch = secrets.areEqual(deriveScramKeys(secrets, hash, salted).storedKey, credential.storedKey);
     isWellKnownByCredential.set(credential, isMatch);
     done(isMatch);
