@@ -114,6 +114,9 @@ JAAS login modules and principal mapping rules, and checks that each data direct
 prevent startup, it prints the problems and exits with status 2. Otherwise it prints each configured setting with its source. An
 unformatted directory or a listener address of another machine causes only a warning.
 
+It also predicts whether the node can close its logs to other users. Run as root, it assumes that the node runs
+as the owner of \`meta.properties\`. It changes nothing that exists, and does not read dynamic settings.
+
 With tiered storage, \`--check\` also writes, reads, lists and deletes a probe object, allowing 15 seconds for
 each operation, and fails if it cannot. Startup does not wait for the store.
 

@@ -226,6 +226,15 @@ export interface DiskLock {
   release(): void;
 }
 
+export interface AccessRestriction {
+  /** The file that is closed last. If it is already closed, nothing is examined. */
+  readonly marker: string;
+  /** Whether an entry must not stay open. */
+  readonly isData: (name: string) => boolean;
+  /** Predicts the result and changes nothing. */
+  readonly dryRun: boolean;
+}
+
 /** The broker's interface to the file system. All synchronous methods throw `DiskError`. */
 export interface Disk {
   /**
@@ -305,12 +314,11 @@ export interface Disk {
   lock(path: string): DiskLock;
   /**
    * Revokes the access of other users to the entries of a directory that Kafka or an earlier release wrote.
-   * It does nothing unless they have access to the file `marker`, which it changes last. If an entry
-   * belongs to another user, it closes the directory itself.
-   * @returns a path that is still open to other users, or null
+   * It changes only what this user owns. If data belongs to another user, it closes the directory itself.
+   * @returns a path with data that is still open to other users, or null
    * @throws DiskError
    */
-  restrictAccess(directory: string, marker: string): string | null;
+  restrictAccess(directory: string, restriction: AccessRestriction): string | null;
   /**
    * Runs `work` in a mode where `DiskFile.read` throws `ColdRead` instead of blocking, as far as the
    * implementation can detect page cache misses. The caller should retry once the data is loaded. Calls must

@@ -1,5 +1,6 @@
 /** Base classes for wrappers of the disk port. Every asynchronous call goes through `run`. */
 import {
+  type AccessRestriction,
   ColdRead,
   type DirectoryEntry,
   type Disk,
@@ -122,8 +123,8 @@ export abstract class ForwardingDisk implements Disk {
     return this.disk.lock(path);
   }
 
-  restrictAccess(directory: string, marker: string): string | null {
-    return this.disk.restrictAccess(directory, marker);
+  restrictAccess(directory: string, restriction: AccessRestriction): string | null {
+    return this.disk.restrictAccess(directory, restriction);
   }
 
   nonBlocking<T>(work: () => T): T {

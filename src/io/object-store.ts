@@ -10,6 +10,8 @@ export interface DirectoryStoreConfig {
   readonly kind: 'directory';
   /** Absolute. It must exist, so that an unmounted volume is not mistaken for an empty store. */
   readonly root: string;
+  /** Whether the first write closes the store to other users. Only a running broker sets it. */
+  readonly restrictsAccess?: boolean;
 }
 
 export interface S3StoreConfig {

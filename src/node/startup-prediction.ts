@@ -10,6 +10,7 @@ import {
   containsLogs,
   missingMetaPropertiesError,
   readMetaProperties,
+  restrictDirectory,
 } from '../log/directory/directory-ownership.ts';
 import type { MetaProperties } from '../log/directory/meta-properties.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
@@ -71,12 +72,13 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
 /**
  * Checks the node's directories and returns warnings. An unformatted directory is only a warning, because
  * configurations are usually checked before formatting.
- * @throws BrokerError if a directory belongs to another node or cluster, or its `meta.properties` is invalid
- * or was lost
+ * @throws BrokerError if a directory belongs to another node or cluster, would stay open to other users, or
+ * its `meta.properties` is invalid or was lost
  * @throws DiskError if the metadata directory is unreadable
  */
 function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
   const { clusterId, logDirs, metadataLogDir, nodeId } = config;
+  const acceptsExposure = config.get('odradek.accept.world.readable.data');
   const metaByPath = new Map<string, MetaProperties | null>();
   const warnings: string[] = [];
   for (const path of new Set([...logDirs, metadataLogDir])) {
@@ -86,6 +88,7 @@ function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
         throw missingMetaPropertiesError(path);
       if (meta === null && !config.get('odradek.auto.format'))
         warnings.push(`${path} is not formatted: run odradek format before the first startup`);
+      restrictDirectory(disk, path, { acceptsExposure, dryRun: true });
       metaByPath.set(path, meta);
     } catch (error) {
       if (!(error instanceof DiskError) || path === metadataLogDir) throw error;

@@ -1,7 +1,16 @@
 // Tests `odradek start --remote-storage` and the embedded `remoteStorage` option.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import process from 'node:process';
 import { type TestContext, test } from 'node:test';
@@ -42,6 +51,25 @@ test('--check probes a directory store and leaves no files', async (t) => {
   );
   writeFileSync(`${cwd}/file`, '');
   assert.match(await check(cwd, 2, '--nodes=3', '--set=odradek.remote.cache.dir=file'), /not writable/);
+});
+
+test('--check keeps the mode of a store, and its empty directories', async (t) => {
+  const cwd = scratch(t);
+  mkdirSync(`${cwd}/store/a`, { recursive: true });
+  chmodSync(`${cwd}/store`, 0o777);
+  assert.match(await check(cwd, 0, '--set=rsm.config.key.prefix=a/b/'), /a\/b\/: write, read, list/);
+  assert.equal(statSync(`${cwd}/store`).mode & 0o777, 0o777);
+  assert.deepEqual(readdirSync(`${cwd}/store`, { recursive: true }), ['a']);
+});
+
+test('--check reports a log that startup could not close', { skip: process.geteuid?.() !== 0 }, async (t) => {
+  const cwd = scratch(t);
+  const [meta, log] = [`${cwd}/data/meta.properties`, `${cwd}/data/orders-0`];
+  mkdirSync(log, { recursive: true });
+  writeFileSync(meta, 'version=1\nnode.id=1\ncluster.id=5L6g3nShT-eMCtK--X86sw\n');
+  chownSync(meta, 65_534, 0);
+  for (const path of [cwd, `${cwd}/data`, meta, log]) chmodSync(path, 0o755);
+  assert.match(await check(cwd, 2, '--data-dir=data'), /orders-0 is open to all users/);
 });
 
 test('startup does not contact the store, and neither logs nor describes its credentials', async (t) => {
@@ -109,8 +137,10 @@ test('an embedded broker reads remote segments, and deletes its cache with its t
     'internal.segment.bytes': 1024,
     'local.retention.bytes': 1,
   };
+  const store = scratch(t);
+  chmodSync(store, 0o755);
   await using broker = await Broker.start({
-    remoteStorage: scratch(t),
+    remoteStorage: store,
     settings: {
       'remote.log.manager.task.interval.ms': 50,
       'rlmm.config.remote.log.metadata.topic.num.partitions': 1,
@@ -124,6 +154,7 @@ test('an embedded broker reads remote segments, and deletes its cache with its t
     (await broker.records('t')).map(({ offset }) => offset),
     [0, 1, 2],
   );
+  assert.equal(statSync(store).mode & 0o777, 0o750);
   const cache = `${broker.dataDirectory}.remote-cache`;
   assert.equal(existsSync(cache), true);
   await broker.close();

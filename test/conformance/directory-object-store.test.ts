@@ -91,20 +91,25 @@ test('the root is neither created nor escaped', async (t) => {
   assert.deepEqual(readdirSync(parent, { recursive: true }), ['root']);
 });
 
-test('the first write closes the root to other users, unless all users share it', ON_LINUX, async (t) => {
-  for (const [before, after] of [
-    [0o755, 0o750],
-    [0o1777, 0o1777],
-  ] as const) {
-    const config = createRoot(t);
-    chmodSync(config.root, before);
-    const store = openStore(t, config);
-    await store.list('');
-    assert.equal(statSync(config.root).mode & 0o7777, before);
-    await store.put('a/b', CONTENT);
-    assert.equal(statSync(config.root).mode & 0o7777, after);
-  }
-});
+test(
+  "a broker's first write closes the root to other users, unless all users share it",
+  ON_LINUX,
+  async (t) => {
+    for (const [before, after] of [
+      [0o755, 0o750],
+      [0o1777, 0o1777],
+    ] as const) {
+      const config = createRoot(t);
+      chmodSync(config.root, before);
+      await openStore(t, config).put('probe', CONTENT);
+      const store = openStore(t, { ...config, restrictsAccess: true });
+      await store.list('');
+      assert.equal(statSync(config.root).mode & 0o7777, before);
+      await store.put('a/b', CONTENT);
+      assert.equal(statSync(config.root).mode & 0o7777, after);
+    }
+  },
+);
 
 test('processes that put and delete in one directory lose no object and leave no directory', async (t) => {
   const config = createRoot(t);

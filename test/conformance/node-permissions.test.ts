@@ -97,24 +97,48 @@ test('a directory is closed to other users only once it is locked and known to b
   assert.deepEqual(openPaths(), [root]);
 });
 
-test("another user's log is closed through its directory, or else prevents startup", AS_ROOT, (t) => {
+test("another user's log prevents startup until it is the node's, as a dry run predicts", AS_ROOT, (t) => {
   const { ports, root, meta, log, openPaths } = openDirectory(t);
+  const refusal = {
+    code: 'DIRECTORY_EXPOSED',
+    message: /orders-0 is open to all users.*chown -R.*odradek\.accept\.world\.readable\.data=true/,
+  };
   fs.chownSync(meta, NODE_USER, 0);
+  assert.throws(() => restrictDirectory(ports.disk, root, { dryRun: true }), refusal);
   asNodeUser(() => {
-    assert.throws(() => restrictDirectory(ports.disk, root, false), {
-      code: 'DIRECTORY_EXPOSED',
-      message: /orders-0 is open to all users.*odradek\.accept\.world\.readable\.data=true/,
-    });
-    restrictDirectory(ports.disk, root, true);
+    assert.throws(() => restrictDirectory(ports.disk, root), refusal);
+    restrictDirectory(ports.disk, root, { acceptsExposure: true });
   });
-  fs.chownSync(root, NODE_USER, 0);
-  asNodeUser(() => restrictDirectory(ports.disk, root, false));
-  assert.deepEqual(openPaths(), [meta, log]);
+  fs.chownSync(log, NODE_USER, 0);
+  restrictDirectory(ports.disk, root, { dryRun: true });
+  assert.deepEqual(openPaths(), [root, meta, log]);
+  asNodeUser(() => restrictDirectory(ports.disk, root));
+  assert.deepEqual(openPaths(), [root]);
 });
 
-test("a store whose root is another user's is closed through its entries", AS_ROOT, (t) => {
-  const { root, meta, log, openPaths } = openDirectory(t);
-  fs.chownSync(log, NODE_USER, 0);
-  asNodeUser(() => restrictTree(root));
+test(
+  "another user's log is closed through the node's directory, and root does not change it",
+  AS_ROOT,
+  (t) => {
+    const { ports, root, meta, log, openPaths } = openDirectory(t);
+    fs.chownSync(log, NODE_USER, 0);
+    restrictDirectory(ports.disk, root);
+    assert.deepEqual(openPaths(), [meta, log]);
+  },
+);
+
+test("another user's file that is not data does not prevent startup", AS_ROOT, (t) => {
+  const { ports, root, meta, log, openPaths } = openDirectory(t);
+  fs.writeFileSync(join(root, '.gitkeep'), '');
+  fs.chmodSync(join(root, '.gitkeep'), 0o644);
+  for (const path of [meta, log]) fs.chownSync(path, NODE_USER, 0);
+  asNodeUser(() => restrictDirectory(ports.disk, root));
+  assert.deepEqual(openPaths(), [root]);
+});
+
+test("a store whose root is another user's is closed through the node's own entries", AS_ROOT, (t) => {
+  const { root, meta, openPaths } = openDirectory(t);
+  for (const path of [root, meta]) fs.chownSync(path, NODE_USER, 0);
+  restrictTree(root);
   assert.deepEqual(openPaths(), [root, meta]);
 });

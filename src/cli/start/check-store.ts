@@ -10,11 +10,11 @@ import {
 } from '../../config/remote-storage.ts';
 import { redactSecrets } from '../../config/settings.ts';
 import type { Disk } from '../../io/disk.ts';
-import { createPorts } from '../../io/node/ports.ts';
+import { createPorts, type Ports } from '../../io/node/ports.ts';
 import type { ObjectStoreConfig, ObjectStoreErrorCode } from '../../io/object-store.ts';
 import { environment } from '../../io/process/process.ts';
 import { providerSources } from '../../io/process/provider-sources.ts';
-import { probeStore } from './store-probe.ts';
+import { type ProbeFailure, probeStore } from './store-probe.ts';
 
 export interface StoreCheck {
   readonly problems: readonly string[];
@@ -36,14 +36,11 @@ export async function checkStore(
     problems.push(`The remote storage cache ${remote.cacheDir} is not writable; set ${REMOTE_CACHE_DIR}`);
   const newRoot = storeToCreate(ports.disk);
   if (newRoot === null) {
-    const store = ports.openObjectStore(remote.store);
-    const key = `${remote.keyPrefix}odradek-check-${randomUuid(ports.random)}`;
-    for (const { operation, error } of await probeStore(store, ports.clock, key, location))
+    for (const { operation, error } of await probe(ports, remote, location))
       problems.push(
         `Remote storage failed the ${operation} check: ${error.message}`,
         remedy(remote.store, error.code),
       );
-    store.close();
   } else if (!canWriteBelow(providerSources(), newRoot))
     problems.push(`The remote storage directory ${newRoot} does not exist and cannot be created`);
   const result = newRoot === null ? 'write, read, list and delete succeeded' : 'startup will create it';
@@ -52,6 +49,27 @@ export async function checkStore(
     problems: [...new Set(problems)].map(redact),
     summary: [redact(`remote storage ${location}: ${result}`)],
   };
+}
+
+/**
+ * A directory store creates the directories of a key and removes empty ones, so the probe object goes into
+ * the deepest directory of the prefix that exists.
+ */
+async function probe(
+  ports: Ports,
+  { store: config, keyPrefix }: RemoteStorageConfig,
+  location: string,
+): Promise<ProbeFailure[]> {
+  const name = `odradek-check-${randomUuid(ports.random)}`;
+  const attempt = (target: ObjectStoreConfig, key: string): Promise<ProbeFailure[]> => {
+    const store = ports.openObjectStore(target);
+    return probeStore(store, ports.clock, key, location).finally(() => store.close());
+  };
+  if (config.kind === 's3') return await attempt(config, `${keyPrefix}${name}`);
+  for (const directories = keyPrefix.split('/').slice(0, -1); ; directories.pop()) {
+    const failures = await attempt({ ...config, root: [config.root, ...directories].join('/') }, name);
+    if (directories.length === 0 || failures[0]?.error.code !== 'no-bucket') return failures;
+  }
 }
 
 function describeLocation({ store, keyPrefix }: RemoteStorageConfig): string {

@@ -4,6 +4,7 @@ import { type Disk, DiskError, type DiskLock } from '../../io/disk.ts';
 import { completeDisk } from '../../io/disk-steps.ts';
 import { CheckpointFormatError } from './checkpoint-file.ts';
 import {
+  BOOTSTRAP_FILE,
   LOCK_FILE,
   LOG_SUFFIX,
   META_PROPERTIES_FILE,
@@ -54,17 +55,25 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
 }
 
 /**
- * Closes the contents of a locked directory to other users.
- * @throws BrokerError `DIRECTORY_EXPOSED` if they keep their access, unless `acceptsExposure`
+ * Closes the contents of a directory to other users. It must be locked, except for a dry run.
+ * @throws BrokerError `DIRECTORY_EXPOSED` if they keep their access to its data, unless `acceptsExposure`
  * @throws DiskError
  */
-export function restrictDirectory(disk: Disk, path: string, acceptsExposure: boolean): void {
-  const exposed = disk.restrictAccess(path, META_PROPERTIES_FILE);
+export function restrictDirectory(
+  disk: Disk,
+  path: string,
+  {
+    acceptsExposure = false,
+    dryRun = false,
+  }: { readonly acceptsExposure?: boolean; readonly dryRun?: boolean } = {},
+): void {
+  const isData = (name: string): boolean => name === BOOTSTRAP_FILE || parsePartitionDirectory(name) !== null;
+  const exposed = disk.restrictAccess(path, { marker: META_PROPERTIES_FILE, isData, dryRun });
   if (exposed === null || acceptsExposure) return;
   throw new BrokerError(
     'DIRECTORY_EXPOSED',
-    `${exposed} is open to all users, and this user cannot change that: run "chmod o-rwx" on ${path} as ` +
-      'its owner, or set odradek.accept.world.readable.data=true',
+    `${exposed} is open to all users, and the node cannot close it: give ${path} to the node's user with ` +
+      '"chown -R", or set odradek.accept.world.readable.data=true',
   );
 }
 

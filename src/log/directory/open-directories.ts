@@ -147,7 +147,7 @@ function* prepareDirectory(
   identity: Parameters<typeof formatMetaProperties>[0],
 ): Steps<void> {
   // This comes first, because a rewritten file would hide that the directory was open.
-  if (meta !== null) restrictDirectory(disk, path, acceptsExposure);
+  if (meta !== null) restrictDirectory(disk, path, { acceptsExposure });
   if (meta?.version === 1 && meta.directoryId !== null) return;
   const content = Buffer.from(formatMetaProperties(identity));
   const error = yield* awaitDisk((done) =>
@@ -155,7 +155,7 @@ function* prepareDirectory(
   );
   if (error !== null) throw error;
   // The file system may have no permissions.
-  if (meta === null) restrictDirectory(disk, path, acceptsExposure);
+  if (meta === null) restrictDirectory(disk, path, { acceptsExposure });
 }
 
 /** @throws BrokerError if the directory has data but no `meta.properties` */

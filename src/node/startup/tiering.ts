@@ -53,7 +53,7 @@ export function createTieredStorage(context: NodeContext, options: TieringOption
     metadataCache,
     hasRecentHeartbeat,
     random: random.fork(),
-    store: openObjectStore(settings.store),
+    store: openObjectStore(store.kind === 'directory' ? { ...store, restrictsAccess: true } : store),
     config: () => effectiveBrokerConfig(dynamicConfigs, metadataCache.image.configs),
     connect: (purpose) =>
       new MetadataPartitions({

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { assert } from '../../../base/assert.ts';
 import type { Clock } from '../../clock.ts';
 import {
+  type AccessRestriction,
   type DirectoryEntry,
   type Disk,
   type DiskCallback,
@@ -206,8 +207,10 @@ export class NodeDisk implements Disk, NodeFileOwner {
     return registerLock(registry, `${dev}:${ino}`, lock);
   }
 
-  restrictAccess(directory: string, marker: string): string | null {
-    return this.#withDescriptor(directory, 'restrict access to', () => restrictAccess(directory, marker));
+  restrictAccess(directory: string, restriction: AccessRestriction): string | null {
+    return this.#withDescriptor(directory, 'restrict access to', () =>
+      restrictAccess(directory, restriction),
+    );
   }
 
   nonBlocking<T>(work: () => T): T {

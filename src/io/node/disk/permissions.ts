@@ -1,6 +1,7 @@
 /** Data files hold records and credentials, so only their owner and group have access, whatever the umask. */
 import fs from 'node:fs';
 import { dirname } from 'node:path';
+import type { AccessRestriction } from '../../disk.ts';
 import { systemCode } from '../system-code.ts';
 
 /** Must match `PERMISSIONS` in native/disk/files.c. */
@@ -13,36 +14,45 @@ const OTHERS_MAY_ENTER = 0o001;
 const STICKY = 0o1000;
 
 /** See `Disk.restrictAccess`. */
-export function restrictAccess(directory: string, marker: string): string | null {
-  if ((modeOf(`${directory}/${marker}`) & OTHERS) === 0) return null;
-  const entries = fs.readdirSync(directory).filter((entry) => entry !== marker);
+export function restrictAccess(
+  directory: string,
+  { marker, isData, dryRun }: AccessRestriction,
+): string | null {
+  const markerPath = `${directory}/${marker}`;
+  if ((modeOf(markerPath) & OTHERS) === 0) return null;
+  // Root makes a dry run on behalf of the user who wrote the marker.
+  const user = dryRun && process.geteuid?.() === 0 ? fs.statSync(markerPath).uid : process.geteuid?.();
+  const close = (path: string): boolean => revoke(path, user, dryRun);
+  const open = fs
+    .readdirSync(directory)
+    .filter((name) => name !== marker && !close(`${directory}/${name}`) && isData(name));
   // The marker keeps its mode after a failure, so that the next startup tries again.
-  const open = entries.filter((name) => !revoke(`${directory}/${name}`));
-  if (open.length === 0 && revoke(`${directory}/${marker}`)) return null;
-  return revoke(directory) || !isReachable(fs.realpathSync(directory))
+  if (open.length === 0 && close(markerPath)) return null;
+  return close(directory) || !isReachable(fs.realpathSync(directory))
     ? null
     : `${directory}/${open[0] ?? marker}`;
 }
 
 /**
  * Revokes the access of other users to everything below a directory. If the directory itself belongs to
- * another user, as the root of a volume may, this changes its entries instead.
+ * another user, as the root of a volume may, this closes the entries that belong to this one.
  */
 export function restrictTree(root: string): void {
-  if (revoke(root) || (modeOf(root) & STICKY) !== 0) return;
-  for (const name of fs.readdirSync(root)) revoke(`${root}/${name}`);
+  const user = process.geteuid?.();
+  if (revoke(root, user) || (modeOf(root) & STICKY) !== 0) return;
+  for (const name of fs.readdirSync(root)) revoke(`${root}/${name}`, user);
 }
 
-/** Returns false if other users keep their access. */
-function revoke(path: string): boolean {
-  const mode = modeOf(path);
-  if ((mode & OTHERS) === 0) return true;
-  if ((mode & STICKY) !== 0) return false;
+/** Returns false if other users keep their access. Not even root changes what another user owns. */
+function revoke(path: string, user: number | undefined, dryRun = false): boolean {
+  const stats = statOf(path);
+  if (stats === undefined || (stats.mode & OTHERS) === 0) return true;
+  if (stats.uid !== user || (stats.mode & STICKY) !== 0) return false;
   try {
-    fs.chmodSync(path, mode & ~OTHERS);
+    if (!dryRun) fs.chmodSync(path, stats.mode & ~OTHERS);
     return true;
   } catch (error) {
-    // The entry belongs to another user, or the file system has no permissions.
+    // The file system has no permissions.
     if (['EPERM', 'ENOTSUP'].includes(systemCode(error))) return false;
     throw error;
   }
@@ -54,6 +64,10 @@ function isReachable(directory: string): boolean {
 }
 
 function modeOf(path: string): number {
+  return statOf(path)?.mode ?? 0;
+}
+
+function statOf(path: string): fs.Stats | undefined {
   // Windows reports every file as open to others.
-  return process.platform === 'win32' ? 0 : (fs.statSync(path, { throwIfNoEntry: false })?.mode ?? 0);
+  return process.platform === 'win32' ? undefined : fs.statSync(path, { throwIfNoEntry: false });
 }

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { notFoundError, tooLargeError, truncatedError } from '../../object-store-errors.ts';
 import {
   type ByteRange,
+  type DirectoryStoreConfig,
   type FileSlice,
   MAX_GET_BYTES,
   MAX_LISTED_KEYS,
@@ -38,8 +39,8 @@ export class DirectoryBackend implements Backend {
   readonly #reads = new ConcurrencyLimiter(MAX_READS);
   readonly #others = new ConcurrencyLimiter(MAX_OTHER_OPERATIONS);
 
-  constructor(root: string, watch: HangWatch) {
-    this.#tree = new DirectoryTree(root);
+  constructor(config: DirectoryStoreConfig, watch: HangWatch) {
+    this.#tree = new DirectoryTree(config);
     this.#watch = watch;
   }
 

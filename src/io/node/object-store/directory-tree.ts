@@ -1,6 +1,6 @@
 import { type FileHandle, mkdir, open, readdir, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
-import { ObjectStoreError } from '../../object-store.ts';
+import { type DirectoryStoreConfig, ObjectStoreError } from '../../object-store.ts';
 import { DIRECTORY_MODE, FILE_MODE, restrictTree } from '../disk/permissions.ts';
 import { systemCode } from '../system-code.ts';
 
@@ -19,9 +19,10 @@ export function isMissing(error: unknown): boolean {
  */
 export class DirectoryTree {
   readonly root: string;
-  #isRestricted = false;
+  #mustRestrict: boolean;
 
-  constructor(root: string) {
+  constructor({ root, restrictsAccess = false }: DirectoryStoreConfig) {
+    this.#mustRestrict = restrictsAccess;
     this.root = resolve(root);
   }
 
@@ -45,12 +46,12 @@ export class DirectoryTree {
     throw new ObjectStoreError('no-bucket', `Remote storage directory ${this.root} does not exist`);
   }
 
-  /** Creates a file and its directories, but never the root. The first closes the store to other users. */
+  /** Creates a file and its directories, but never the root. */
   async create(path: string): Promise<FileHandle> {
     for (let attempt = 1; ; attempt++) {
       try {
         if (attempt > 1) await this.#makeDirectory(dirname(path));
-        if (!this.#isRestricted) await this.#restrict();
+        if (this.#mustRestrict) await this.#restrict();
         return await open(path, 'wx', FILE_MODE);
       } catch (error) {
         if (attempt === MAX_CREATE_ATTEMPTS) throw error;
@@ -102,7 +103,7 @@ export class DirectoryTree {
     // A hung or missing mount fails here, before the synchronous calls.
     await stat(this.root);
     restrictTree(this.root);
-    this.#isRestricted = true;
+    this.#mustRestrict = false;
   }
 
   async #makeDirectory(path: string): Promise<void> {

@@ -30,7 +30,7 @@ function onMessage(message: ParentMessage): void {
 
 async function openBackend(config: ObjectStoreConfig, timeouts: StoreTimeouts): Promise<Backend> {
   const watch = { hungMs: timeouts.hungMs, onHung: (text: string) => parent.send({ kind: 'hung', text }) };
-  if (config.kind === 'directory') return new DirectoryBackend(config.root, watch);
+  if (config.kind === 'directory') return new DirectoryBackend(config, watch);
   const { S3Backend } = await import('./s3-backend.ts');
   return new S3Backend(config, timeouts.stallMs, watch);
 }
