@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
+import { createInitialTopics } from '../../src/cli/start/initial-topics.ts';
+import { findHealthProblems, uncachedSource } from '../../src/client/admin/cluster-health.ts';
 import { describeConfigs } from '../../src/client/admin/configs.ts';
+import { developmentConfig } from '../../src/config/sources/development-profile.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { Metadata } from '../broker/helpers/apis.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
@@ -83,9 +86,43 @@ test('a topic is not created with one replica while the brokers of a new cluster
   const { topics } = await cluster.wait(
     client.call(Metadata, 8, { topics: [{ name: 'automatic' }], allowAutoTopicCreation: true }),
   );
-  assert.equal(topics[0]?.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
+  assert.equal(topics[0]?.errorCode, ErrorCode.LEADER_NOT_AVAILABLE);
   for (const id of [2, 3, 4]) await cluster.startNode(id);
   for (const topic of await createWithDefaults(cluster))
     assert.deepEqual(await shapeOf(cluster, topic), { partitions: 1, replicas: 3, minIsr: 2 }, topic);
   assert.equal(await reportedFactor(cluster), '3');
+});
+
+test('one controller and one broker do not wait, and health reports the topics once there are three', async () => {
+  const cluster = create({}, {});
+  for (const { settings } of cluster.nodes) delete settings['offsets.topic.replication.factor'];
+  await cluster.wait(Promise.all([CONTROLLER, 1].map((id) => cluster.node(id).start())));
+  const early = await createWithDefaults(cluster);
+  for (const topic of early)
+    assert.deepEqual(await shapeOf(cluster, topic), { partitions: 1, replicas: 1, minIsr: 1 }, topic);
+  await cluster.createTopic('accepted', [[1]], { 'min.insync.replicas': '1' });
+  const findings = async () =>
+    (await cluster.wait(findHealthProblems(uncachedSource(cluster.admin)))).map(({ code, topics }) => ({
+      code,
+      topics,
+    }));
+  await cluster.startNode(2);
+  assert.deepEqual(await findings(), []);
+  await cluster.startNode(3);
+  assert.deepEqual(await findings(), [{ code: 'single_replica_partitions', topics: early }]);
+});
+
+test('start --topics waits until the controller stops expecting brokers, or the node is stopped', async () => {
+  const cluster = create({}, { 'offsets.topic.replication.factor': '3' });
+  await cluster.wait(Promise.all([CONTROLLER, 1].map((id) => cluster.node(id).start())));
+  const config = developmentConfig(cluster.node(1).settings, { hostName: 'n1', workingDirectory: '/' });
+  const nodes = [{ config, addresses: [{ listenerName: 'PLAINTEXT', host: 'n1', port: 9092 }] }];
+  const createTopics = (signal?: AbortSignal): Promise<void> =>
+    cluster.wait(
+      createInitialTopics(cluster.clientPorts, config, nodes, [{ name: 'orders' }], { signal }),
+      90_000,
+    );
+  await assert.rejects(createTopics(AbortSignal.abort()), { code: 'START_ABANDONED' });
+  await createTopics();
+  assert.deepEqual(await shapeOf(cluster, 'orders'), { partitions: 1, replicas: 1, minIsr: 1 });
 });

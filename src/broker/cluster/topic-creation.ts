@@ -19,6 +19,8 @@ export const USE_BROKER_DEFAULT = -1;
 const PASS_THROUGH_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.INVALID_TOPIC_EXCEPTION,
   ErrorCode.INVALID_REPLICATION_FACTOR,
+  // The controller is waiting for more brokers. Clients retry this for longer than an unknown topic.
+  ErrorCode.LEADER_NOT_AVAILABLE,
   ErrorCode.POLICY_VIOLATION,
 ]);
 

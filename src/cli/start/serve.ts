@@ -111,7 +111,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     broker = await service.startBroker(startupAbort.signal);
   } catch (error) {
     if (stopping && error instanceof BrokerError && error.code === START_ABANDONED) {
-      logger.info('Startup aborted by a shutdown request while waiting for the metadata quorum', {
+      logger.info('Startup aborted by a shutdown request while waiting for other nodes', {
         event: 'node.startup_aborted',
       });
       system.exit(0);

@@ -98,7 +98,10 @@ async function startNode(
   const nodes = workers?.map((worker) => ({ config: worker })) ?? [{ config, addresses: broker.addresses }];
   try {
     if (topics !== undefined)
-      await (await import('./initial-topics.ts')).createInitialTopics(ports, config, nodes, topics);
+      await (await import('./initial-topics.ts')).createInitialTopics(ports, config, nodes, topics, {
+        logger,
+        signal,
+      });
     const host = config.hasGateway ? await import('../../gateway/host/node-gateway.ts') : null;
     const gateway = await host?.startNodeGateway(config, nodes, ports.clock, logger);
     isReady = true;

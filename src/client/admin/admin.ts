@@ -78,7 +78,7 @@ export interface TopicConfigValue {
 
 /** DescribeConfigs codes for the topic resource type and the topic-level config source (KIP-133, KIP-226). */
 const TOPIC_RESOURCE = 2;
-const TOPIC_CONFIG_SOURCE = 1;
+export const TOPIC_CONFIG_SOURCE = 1;
 
 const PROBE_RETRY_MS = 5_000;
 const NO_CONTROLLER = 'no controller is active';

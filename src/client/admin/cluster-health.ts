@@ -26,6 +26,7 @@ import { findUndersizedInternalTopics } from './internal-replicas.ts';
 import { filterPartitions } from './partition-filter.ts';
 import { describeQuorum, isSilent, type QuorumDescription, type QuorumReplica } from './quorum-admin.ts';
 import { hasWorkers, machinesById } from '../machines.ts';
+import { checkSingleReplicas } from './single-replica-topics.ts';
 import { tryListReassignments } from './replica-states.ts';
 
 const MIN_FREE_DISK_SHARE = 0.05;
@@ -89,6 +90,7 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
       brokers.flatMap(({ nodeId }, i) => (all[i] ?? []).map((found) => ({ ...found, brokers: [nodeId] }))),
   );
   const topics = source.topics();
+  const minIsrs = topics.then((all) => describeMinIsr(source.admin, all));
   // The checks run concurrently, so that their timeouts do not add up.
   const results = await Promise.all([
     checkQuorum(source).catch(
@@ -99,9 +101,9 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
       ),
     ),
     brokerFindings.then(mergeIdentical),
-    topics
-      .then(async (all) => [
-        ...(await checkPartitions(source, all)),
+    Promise.all([topics, minIsrs])
+      .then(async ([all, configs]) => [
+        ...(await checkPartitions(source, all, configs)),
         ...(await checkSharedMachines(source.admin, brokers, all)),
       ])
       .catch(asFinding('check_failed', 'Cannot check the partitions', 'Try another broker.')),
@@ -109,7 +111,10 @@ export async function findHealthProblems(source: HealthSource): Promise<Finding[
       .then(async (found) =>
         found.some(({ code }) => code === 'broker_unreachable' || code === 'wrong_advertised_address')
           ? []
-          : checkInternalTopics(source, await topics),
+          : [
+              ...(await checkInternalTopics(source, await topics)),
+              ...(await checkSingleReplicas(source.admin, brokers, await topics, await minIsrs)),
+            ],
       )
       .catch((error: unknown) => {
         if (!(error instanceof ClientError)) throw error;
@@ -235,8 +240,11 @@ async function checkLogDirs(source: HealthSource, broker: number): Promise<Findi
   });
 }
 
-async function checkPartitions(source: HealthSource, topics: readonly TopicInfo[]): Promise<Finding[]> {
-  const configs = await describeMinIsr(source.admin, topics);
+async function checkPartitions(
+  source: HealthSource,
+  topics: readonly TopicInfo[],
+  configs: readonly ResourceConfigs[],
+): Promise<Finding[]> {
   const findings: Finding[] = [];
   const reported = new Set<object>();
   for (const { filter, code, summary, action } of PARTITION_CHECKS) {

@@ -6,9 +6,9 @@ export class BrokerWait {
   #nowMs = 0;
   #endMs = 0;
 
-  /** As of the last `advance`. 0 if the wait is over. */
-  get remainingMs(): number {
-    return Math.max(0, this.#endMs - this.#nowMs);
+  /** As of the last `advance`. */
+  get isOver(): boolean {
+    return this.#nowMs >= this.#endMs;
   }
 
   restart(nowMs: number): void {

@@ -92,7 +92,7 @@ test('a combined node waits for voters that have not started, unless they turn o
       }),
     ]);
   register(1);
-  assert.equal(send(harness, 'orders')?.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
+  assert.equal(send(harness, 'orders')?.errorCode, ErrorCode.LEADER_NOT_AVAILABLE);
   for (const id of [2, 3]) register(id);
   assert.deepEqual(create(harness, 'orders'), [1, '1']);
 });
@@ -110,8 +110,8 @@ test('three dedicated controllers wait for a third broker, until a minute after 
     harness.startBroker(2);
     harness.nowMs += 50_000;
     const { errorCode, errorMessage } = send(harness, 'orders') ?? assert.fail();
-    assert.equal(errorCode, ErrorCode.INVALID_REPLICATION_FACTOR);
-    assert.match(errorMessage ?? '', /set default\.replication\.factor.* or 1 in 10 s/);
+    assert.equal(errorCode, ErrorCode.LEADER_NOT_AVAILABLE);
+    assert.match(errorMessage ?? '', /Only 2 of 3 .*set default\.replication\.factor/);
   }
   large.startBroker(3);
   assert.deepEqual(create(large, 'orders'), [3, '2']);

@@ -24,28 +24,31 @@ interface TopicConfig {
   readonly value: string | null;
 }
 
+/** Returns a retriable error while the machines for three replicas are expected but have not registered. */
 export function defaultReplicationFactor(context: ControllerContext): number | ApiError {
   const configured = context.configRules.staticReplicationFactor;
   if (configured !== null) return configured;
-  const factor = automaticReplicationFactor(expectedMachineCount(context));
-  if (factor > 1 || !awaitsBrokers(context)) return factor;
+  const machines = machineCount(context.state.image.cluster);
+  if (machines >= CLUSTER_REPLICATION_FACTOR || !awaitsMachines(context))
+    return automaticReplicationFactor(machines);
   return apiError(
-    ErrorCode.INVALID_REPLICATION_FACTOR,
-    `Fewer than ${CLUSTER_REPLICATION_FACTOR} machines have registered, and more may be starting. Give the ` +
-      'topic a replication factor or set default.replication.factor. Otherwise, the default becomes ' +
-      `${CLUSTER_REPLICATION_FACTOR} when they register, or 1 in ${Math.ceil(context.brokerWait.remainingMs / 1000)} s.`,
+    ErrorCode.LEADER_NOT_AVAILABLE,
+    `Only ${machines} of ${CLUSTER_REPLICATION_FACTOR} expected machines have registered. Try again later, ` +
+      'give the topic a replication factor, or set default.replication.factor.',
   );
 }
 
 /**
- * A dedicated controller cannot know how many brokers there will be. It waits for three if its quorum, or a
- * broker's offsets topic, is sized to survive the loss of a machine.
+ * A dedicated controller cannot know how many brokers there will be. It waits for three, for a limited time,
+ * if its quorum or a broker's offsets topic is configured to survive the loss of a machine.
  */
-function awaitsBrokers({ brokerWait, configRules, state, voterIds }: ControllerContext): boolean {
-  if (configRules.isBroker || brokerWait.remainingMs === 0) return false;
+function awaitsMachines(context: ControllerContext): boolean {
+  const { brokerWait, configRules, state, voterIds } = context;
+  if (configRules.isBroker) return expectedMachineCount(context) >= CLUSTER_REPLICATION_FACTOR;
   return (
-    voterIds().length >= CLUSTER_REPLICATION_FACTOR ||
-    [...state.image.cluster.brokers.values()].some((broker) => hasMarker(broker, EXPECTS_CLUSTER_MARKER))
+    !brokerWait.isOver &&
+    (voterIds().length >= CLUSTER_REPLICATION_FACTOR ||
+      [...state.image.cluster.brokers.values()].some((broker) => hasMarker(broker, EXPECTS_CLUSTER_MARKER)))
   );
 }
 
@@ -99,10 +102,10 @@ function missingMinIsr({ configRules, state }: ControllerContext): number | null
  * Fenced brokers count, so that an outage does not weaken the default. So do the voters of a new cluster that
  * have not started yet, which presumably have the same roles as this node.
  */
-function expectedMachineCount({ configRules, nodeId, state, voterIds }: ControllerContext): number {
+function expectedMachineCount({ nodeId, state, voterIds }: ControllerContext): number {
   const { cluster } = state.image;
   // Before metadata.version 3.7, no controller registers.
-  if (!configRules.isBroker || !cluster.controllers.has(nodeId)) return machineCount(cluster);
+  if (!cluster.controllers.has(nodeId)) return machineCount(cluster);
   const awaited = voterIds().filter((id) => !cluster.controllers.has(id) && !cluster.brokers.has(id));
   return machineCount(cluster) + awaited.length;
 }

@@ -11,7 +11,7 @@ export const CLUSTER_REPLICATION_FACTOR = 3;
 /** The protocol's limit. The controller rejects it like any factor above the number of brokers. */
 export const MAX_REPLICATION_FACTOR = 0x7fff;
 
-/** Marks the registration of a broker whose offsets topic needs three machines. */
+/** Marks the registration of a broker whose operator has sized the offsets topic for three machines. */
 export const EXPECTS_CLUSTER_MARKER = { name: 'odradek.expects.cluster', minLevel: 0, maxLevel: 0 } as const;
 
 const SETTING = 'default.replication.factor';
@@ -22,7 +22,8 @@ export function automaticReplicationFactor(machines: number): number {
 }
 
 export function expectsCluster(config: BrokerConfig): boolean {
-  return config.get('offsets.topic.replication.factor') >= CLUSTER_REPLICATION_FACTOR;
+  const name = 'offsets.topic.replication.factor';
+  return config.isSet(name) && config.get(name) >= CLUSTER_REPLICATION_FACTOR;
 }
 
 /** The marker of a controller's registration. Its highest level is the factor in the file, or 0 if unset. */
