@@ -12,6 +12,8 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { retryUntilPasses } from '../harness/wait.ts';
 import { BackgroundProducer } from './scenarios/background-producer.ts';
 
+const UNSET_MIN_ISR = { 'min.insync.replicas': null };
+
 interface Topic {
   readonly partitions: readonly { readonly leader: number; readonly replicas: readonly number[] }[];
 }
@@ -36,6 +38,12 @@ async function assertBalanced(cli: Cli, ids: readonly number[]): Promise<void> {
   });
 }
 
+async function assertRaisedMinIsr(cli: Cli, topic: string): Promise<void> {
+  await retryUntilPasses(async () =>
+    assert.match(await cli.text(['topics', 'describe', topic]), /min\.insync\.replicas\W+2/),
+  );
+}
+
 test('a cluster grows from one node to four and shrinks to three under load', async (t) => {
   const cluster = await NodeCluster.prepare(t, {
     voters: 'standalone',
@@ -56,7 +64,7 @@ test('a cluster grows from one node to four and shrinks to three under load', as
   });
   await cluster.start([1]);
   const cli = new Cli(first.process.bootstrap);
-  const restart = async (id: number, settings: Record<string, string>): Promise<void> => {
+  const restart = async (id: number, settings: Record<string, string | null>): Promise<void> => {
     await cluster.node(id).process.stop();
     cluster.node(id).configure(settings);
     await cluster.start([id]);
@@ -68,13 +76,14 @@ test('a cluster grows from one node to four and shrinks to three under load', as
   await load.waitForRecords(100);
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '10']);
 
-  await restart(1, {});
+  await restart(1, UNSET_MIN_ISR);
+  for (const id of [2, 3]) cluster.node(id).configure(UNSET_MIN_ISR);
   await cli.text(['cluster', 'upgrade', 'kraft.version=1']);
   await cluster.format([2, 3, 4]);
   await cluster.start([2, 3]);
   await cli.text(['cluster', 'add-controller', '2', '3']);
   await cli.text(['topics', 'reassign', '--all', '-r', '3']);
-  await cli.text(['configs', 'alter', 'broker', 'default', '-c', 'min.insync.replicas=2']);
+  for (const topic of ['orders', '__consumer_offsets']) await assertRaisedMinIsr(cli, topic);
   await assertBalanced(cli, [1, 2, 3]);
   for (const id of [1, 2, 3]) {
     await restart(id, REPLICATED);

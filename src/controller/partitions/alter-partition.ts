@@ -16,6 +16,7 @@ import {
 } from '../controller-context.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from '../controller-request.ts';
+import { minIsrOfRaisedTopics } from '../topics/raised-replication.ts';
 import { changePartition } from './partition-change.ts';
 
 type Request = ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'];
@@ -47,7 +48,12 @@ export function alterPartition(
       }),
     };
   });
-  return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: topicResponses } };
+  const configRecords = minIsrOfRaisedTopics(context, records);
+  return {
+    records: [...records, ...configRecords],
+    isAtomic: configRecords.length > 0,
+    response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: topicResponses },
+  };
 }
 
 /** Validates one proposal and appends its change record, if any, to `records`. */

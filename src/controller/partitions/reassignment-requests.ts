@@ -17,6 +17,7 @@ import {
 import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';
 import { changePartition, type PartitionTarget } from './partition-change.ts';
 import { defaultDirectory, validateReplicas } from '../topics/partition-records.ts';
+import { minIsrOfRaisedTopics } from '../topics/raised-replication.ts';
 import { isReassigning, revertReassignment, startReassignment, targetReplicas } from './reassignment.ts';
 import { OperatorChanges } from '../balancing/operator-changes.ts';
 
@@ -69,7 +70,7 @@ export function* alterReassignments(
     responses,
     acceptedThrottle: throttleBytesPerSecond > 0,
   };
-  return { records, isAtomic: true, response };
+  return { records: [...records, ...minIsrOfRaisedTopics(context, records)], isAtomic: true, response };
 }
 
 /** Starts a reassignment, or cancels it if `replicas` is null, and adds the result to `changes`. */
