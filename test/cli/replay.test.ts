@@ -26,7 +26,7 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
 const broker = await Broker.start({
-  topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified', 'forced'],
+  topics: ['imported', 'avro', 'orders', 'orders-dlt', 'modified', 'forced', 'rounded'],
   settings: {
     'odradek.schema.registry.topic': 'registry',
     'transaction.state.log.num.partitions': 1,
@@ -72,6 +72,15 @@ test('an import validates its file first, and resumes after an interruption', as
   await replay(command);
   assert.match((await replay(command, 1)).stderr, /already written its 500 records.*--again/s);
   assert.deepEqual(await valuesIn('imported'), values);
+});
+
+test('--timestamps now imports a file whose numbers a spreadsheet has rounded', async () => {
+  const path = join(directory.path, 'rounded.csv');
+  writeFileSync(path, 'offset,timestampMs,value\n1.2E+11,1.79955E+12,v\n');
+  const command = `import ${path} --to rounded --yes`;
+  assert.match((await replay(command, 2)).stderr, /Line 2, column 2: .*--timestamps now/);
+  await replay(`${command} --timestamps now`);
+  assert.deepEqual(await valuesIn('rounded'), ['v']);
 });
 
 for (const kind of ['copy', 'dead-letters', 'import'] as const) {

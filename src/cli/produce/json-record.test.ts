@@ -90,7 +90,6 @@ test('rejects invalid records with a descriptive error', () => {
     ['{"value":"v","timestampMs":1700000000000000000}', /timestampMs that is not an integer from/],
     ['{"value":"v","timestampMs":1.5}', /timestampMs that is not an integer/],
     ['{"value":"v","timestampMs":1e999}', /timestampMs that is not an integer/],
-    ['{"value":"v","offset":"1"}', /a string as its offset; expected a number/],
     ['{"value":"v","headers":{"a":"1"}}', /headers field that is an object; expected an array such as/],
     ['{"value":"v","headers":null}', /headers field that is null/],
     ['{"value":"v","headers":["a","1"]}', /a header that is a string/],

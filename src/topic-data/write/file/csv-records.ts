@@ -3,7 +3,14 @@ import { InvalidTimeError, parseTimeMs } from '../../../base/time.ts';
 import type { CsvCell } from '../../csv.ts';
 import { isExportHeader, unguardCell } from '../../export/csv.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
-import { checkFieldNames, type Fields, quote, RECORD_FIELDS, toRecord } from './record-fields.ts';
+import {
+  checkFieldNames,
+  type Fields,
+  quote,
+  readTimestamp,
+  RECORD_FIELDS,
+  toRecord,
+} from './record-fields.ts';
 import { type FileRecord, PARTS, type RecordTemplate } from './record-template.ts';
 
 const COLUMNS: readonly string[] = [...RECORD_FIELDS, 'timestamp'];
@@ -68,7 +75,10 @@ export class CsvRecords {
       if (name === 'key' || name === 'value') fields[name] = cell;
       else if (text === '' || IGNORED_COLUMNS.includes(name)) continue;
       else if (name === '') throw new InvalidLineError('has a cell in a column without a name', i + 1);
-      else if (name === 'timestamp') fields['timestampMs'] ??= parseTimestamp(text);
+      else if (name === 'timestamp')
+        fields['timestampMs'] ??= readTimestamp(this.#template, () => parseTimestamp(text));
+      else if (name === 'timestampMs')
+        fields[name] = readTimestamp(this.#template, () => parseCell(name, text));
       else fields[name] = parseCell(name, text);
     }
     for (const part of PARTS) {

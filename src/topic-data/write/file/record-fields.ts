@@ -51,16 +51,12 @@ const MAX_DISPLAY_LENGTH = 100;
 export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
   checkFieldNames(Object.keys(fields), RECORD_FIELDS, '');
   checkType(fields, 'topic', 'string');
-  checkType(fields, 'offset', 'number');
   const value = readPart(fields, 'value');
   if (value === undefined)
     throw new InvalidLineError('has no value field; add "value":"text", or "value":null for a tombstone');
   const partition = readIntegerField(fields, 'partition', 0, MAX_INT32);
-  const timestampMs = readIntegerField(
-    fields,
-    'timestampMs',
-    Number.MIN_SAFE_INTEGER,
-    Number.MAX_SAFE_INTEGER,
+  const timestampMs = readTimestamp(template, () =>
+    readIntegerField(fields, 'timestampMs', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
   );
   const encodings = {
     key: encodingOf(fields, 'key', template),
@@ -75,6 +71,18 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
     ...(timestampMs === null ? {} : { timestampMs }),
     ...(encodings.key === undefined && encodings.value === undefined ? {} : { encodings }),
   };
+}
+
+/** Returns null without calling `read` if the timestamp would be replaced. Otherwise, errors suggest that. */
+export function readTimestamp<T>({ policy }: RecordTemplate, read: () => T): T | null {
+  if (policy?.timestamps === 'now') return null;
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof InvalidLineError) || policy === undefined) throw error;
+    const option = policy.optionStyle === 'field' ? 'timestamps=now' : '--timestamps now';
+    throw new InvalidLineError(`${error.message}, or use ${option} to write the current time`, error.at);
+  }
 }
 
 function encodingOf(fields: Fields, part: Part, template: RecordTemplate): EncoderSpec | undefined {

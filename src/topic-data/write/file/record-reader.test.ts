@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { WritePolicy } from '../destination.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import { RecordReader } from './record-reader.ts';
 
 /** Reads one byte at a time, and returns the records, or the error with its position. */
-function read(file: string | Buffer, keySeparator?: string): unknown {
+function read(file: string | Buffer, keySeparator?: string, policy: WritePolicy = {}): unknown {
   const reader = new RecordReader(
     {
       kind: keySeparator === undefined ? 'json-or-csv' : 'lines',
@@ -18,6 +19,7 @@ function read(file: string | Buffer, keySeparator?: string): unknown {
       keySeparator: keySeparator === undefined ? null : Buffer.from(keySeparator),
       headers: [],
       emptyIsNull: false,
+      policy,
     },
   );
   try {
@@ -61,6 +63,25 @@ test('with a key separator, a blank line is not a record', () => {
   assert.deepEqual(read('a\0b\n', '\0'), [['a', 'b', undefined]]);
   assert.match(String(read('a:1\rb:2\r', ':')), /carriage returns as line endings/);
   assert.match(String(read(Buffer.from('a:1\n', 'utf16le'), ':')), /--encoding utf-16le/);
+});
+
+test('a timestamp that will be replaced is not read, and an invalid one names that remedy', () => {
+  for (const file of [
+    'value,timestampMs\nv,1.79955E+12',
+    'value,timestamp\nv,1.79955E+12',
+    'value,timestamp\nv,9007199254740993',
+    '{"value":"v","timestampMs":"1.79955E+12"}',
+  ]) {
+    assert.deepEqual(read(file, undefined, { timestamps: 'now' }), [[undefined, 'v', undefined]]);
+    assert.match(String(read(file)), /, or use --timestamps now /);
+    assert.match(String(read(file, undefined, { optionStyle: 'field' })), /, or use timestamps=now /);
+  }
+  assert.doesNotMatch(String(read('value,partition\nv,x')), /timestamps/);
+});
+
+test('an offset is never read', () => {
+  for (const file of ['value,offset\nv,1.2E+11', '{"value":"v","offset":"1.2E+11"}'])
+    assert.deepEqual(read(file), [[undefined, 'v', undefined]]);
 });
 
 test('reports the line and column of an error', () => {

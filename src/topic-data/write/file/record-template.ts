@@ -1,6 +1,6 @@
 import type { Part } from '../../codec/formats.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
-import type { OutgoingRecord } from '../destination.ts';
+import type { OutgoingRecord, WritePolicy } from '../destination.ts';
 
 export const PARTS: readonly Part[] = ['key', 'value'];
 
@@ -20,6 +20,8 @@ export interface RecordTemplate {
   readonly emptyIsNull: boolean;
   /** Overrides the schemas that the lines name. */
   readonly encodings?: PartEncodings;
+  /** With `timestamps: 'now'`, the timestamps in the file are not read. */
+  readonly policy?: Pick<WritePolicy, 'timestamps' | 'optionStyle'>;
   /** Replaces the options for keys, headers and null values. */
   readonly parseLine?: LineParser | undefined;
 }

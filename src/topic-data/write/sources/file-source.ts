@@ -103,6 +103,7 @@ class FilePass {
         headers: [],
         emptyIsNull: false,
         encodings: file.encodings,
+        policy: context.options,
       },
     );
   }
