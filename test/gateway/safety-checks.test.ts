@@ -67,7 +67,6 @@ test('creation, config changes and reassignments are checked against the effecti
 test("a change that endangers the registry's topic is reported under its default or configured name", async () => {
   const changes: ProposedChange[] = [
     { action: 'delete-topic' },
-    { action: 'delete-records' },
     { action: 'add-partitions' },
     { action: 'alter-configs', set: { 'cleanup.policy': 'compact, delete' } },
     { action: 'alter-configs', unset: ['cleanup.policy'] },
@@ -80,6 +79,18 @@ test("a change that endangers the registry's topic is reported under its default
     assert.deepEqual(found, ['REGISTRY_TOPIC', 'REGISTRY_TOPIC', ''], JSON.stringify(change));
   }
   assert.equal(await risks('_schemas', { action: 'alter-configs', set: DURABLE }), '');
+});
+
+test('a deletion of records that the brokers would reject is predicted, and force is not offered', async () => {
+  const change = { action: 'delete-records' } as const;
+  const found = await Promise.all(
+    ['_schemas', 'contracts', 'orders', 'logs'].map((topic) => risks(topic, change)),
+  );
+  const both = 'REGISTRY_TOPIC,POLICY_VIOLATION';
+  assert.deepEqual(found, [both, both, 'POLICY_VIOLATION', '']);
+  await api.fails(/^400 POLICY_VIOLATION/, 'POST /topics/orders/delete-records', {
+    partitions: [{ partition: 0, beforeOffset: '-1' }],
+  });
 });
 
 test('the HTTP API refuses a harmful change unless it is forced', async () => {

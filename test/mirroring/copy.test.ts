@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { alterConfigs, ConfigOperation } from '../../src/client/admin/configs.ts';
+import { findRisks } from '../../src/client/admin/safety/change-risks.ts';
 import { PRODUCE } from '../../src/client/apis.ts';
 import { ShareConsumer } from '../../src/client/consumer/share/share-consumer.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
@@ -121,6 +122,10 @@ test('clients cannot write or delete, and a transaction that tried to can abort'
   await assert.rejects(produce(destination, ['x']), /POLICY_VIOLATION.*read-only until mirror m/);
   const [deletion] = await destination.wait(destination.admin.deleteRecords([{ ...T0, offset: 1 }]));
   assert.equal(deletion?.error?.errorCode, ErrorCode.POLICY_VIOLATION);
+  const [risk] = await destination.wait(
+    findRisks(destination.admin, { kind: 'delete-records', topics: ['t'] }),
+  );
+  assert.match(`${risk?.code} ${risk?.message}`, /^POLICY_VIOLATION Cannot trim t: a mirror topic/);
   const producer = destination.producer({ transactionalId: 'tx' });
   await destination.wait(producer.begin());
   await assert.rejects(produce(destination, ['y'], producer), /POLICY_VIOLATION/);

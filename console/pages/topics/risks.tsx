@@ -10,6 +10,8 @@ import { topicPath } from './values.ts';
 
 interface RiskCheck {
   readonly notices: VNode;
+  /** Whether the brokers would reject the change even if it were forced. */
+  readonly isRejected: boolean;
   /** Applies the change, or rejects if there are risks that the user has not seen. */
   readonly send: Force['send'];
 }
@@ -20,10 +22,8 @@ export function useRisks(topic: string, change: ProposedChange | null): RiskChec
   const load = (signal?: AbortSignal): Promise<ChangeRisks> =>
     api.post(`${topicPath(topic)}/risks`, change, signal);
   const { data, error } = useQuery(useDebounced(key) === key && change !== null ? key : null, { load });
-  const force = useForce(
-    key,
-    data?.risks.some(({ isBlocking }) => isBlocking),
-  );
+  const isRejected = data?.risks.some(({ code }) => code === 'POLICY_VIOLATION') ?? false;
+  const force = useForce(key, !isRejected && data?.risks.some(({ isBlocking }) => isBlocking));
   const notices = (
     <>
       {error && <Notice tone="warning">The change could not be checked: {error.message}</Notice>}
@@ -41,5 +41,5 @@ export function useRisks(topic: string, change: ProposedChange | null): RiskChec
       throw new Error('Nothing has changed yet. Read the warning, then submit again.');
     return await force.send(request);
   };
-  return { notices, send };
+  return { notices, isRejected, send };
 }

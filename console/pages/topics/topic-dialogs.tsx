@@ -110,7 +110,7 @@ export function DeleteRecordsDialog({ topic, onChange, onClose }: TopicDialogPro
       title="Delete records"
       submitLabel="Delete records"
       danger
-      canSubmit={total > 0n && typed === topic.name}
+      canSubmit={!risks.isRejected && total > 0n && typed === topic.name}
       onSubmit={remove}
       onClose={onClose}
     >
@@ -127,12 +127,14 @@ export function DeleteRecordsDialog({ topic, onChange, onClose }: TopicDialogPro
           />
         )}
       </div>
-      <Notice tone={total > 0n ? 'warning' : 'info'}>
-        {total > 0n
-          ? `This permanently deletes up to ${formatCount(total, 'record')} from ${formatCount(deletions.length, 'partition')}.`
-          : 'There are no records to delete.'}
-        {unavailable.length > 0 && ` It skips ${formatCount(unavailable.length, 'unavailable partition')}.`}
-      </Notice>
+      {!risks.isRejected && (
+        <Notice tone={total > 0n ? 'warning' : 'info'}>
+          {total > 0n
+            ? `This permanently deletes up to ${formatCount(total, 'record')} from ${formatCount(deletions.length, 'partition')}.`
+            : 'There are no records to delete.'}
+          {unavailable.length > 0 && ` It skips ${formatCount(unavailable.length, 'unavailable partition')}.`}
+        </Notice>
+      )}
       {risks.notices}
       <TextField label={`Type ${topic.name} to confirm`} value={typed} onChange={setTyped} mono />
     </FormDialog>

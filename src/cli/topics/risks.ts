@@ -1,7 +1,14 @@
 import { BrokerError } from '../../base/broker-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
 import { describeRefusal } from '../../base/refusal.ts';
 import { findRisks } from '../../client/admin/safety/change-risks.ts';
-import type { Risk, TopicChange } from '../../client/admin/safety/topic-change.ts';
+import {
+  isRejection,
+  reasonsToForce,
+  type Risk,
+  type TopicChange,
+} from '../../client/admin/safety/topic-change.ts';
+import { responseError } from '../../client/client-error.ts';
 import { type ForceFlags, refuseUnlessForced } from '../command-options.ts';
 import type { Session } from '../session.ts';
 
@@ -11,6 +18,7 @@ const SYSTEM_RISKS: readonly Risk['code'][] = ['REGISTRY_TOPIC', 'INTERNAL_TOPIC
 /**
  * Checks all changes of a command before it applies the first, and prints the risks that do not stop it.
  * @throws BrokerError `UNSAFE_CHANGE`, also in a dry run
+ * @throws ClientError if the brokers would reject a deletion of records
  */
 export async function checkRisks(
   session: Session,
@@ -18,8 +26,10 @@ export async function checkRisks(
   flags: ForceFlags,
 ): Promise<void> {
   const risks = await findAllRisks(session, changes);
-  const reasons = risks.filter(({ isBlocking }) => isBlocking).map(({ message }) => message);
-  refuseUnlessForced(reasons, flags);
+  refuseUnlessForced(reasonsToForce(risks), flags);
+  const rejections = risks.filter(isRejection).map(({ message }) => message);
+  if (rejections.length > 0)
+    throw responseError('delete records', ErrorCode.POLICY_VIOLATION, rejections.join(' '));
   printRisks(session, risks);
 }
 

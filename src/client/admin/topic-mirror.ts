@@ -7,7 +7,7 @@ import type {
 import { type ClientError, responseError } from '../client-error.ts';
 import { ResourceType } from './configs.ts';
 
-const MIRROR_CONFIG = 'odradek.mirror';
+export const MIRROR_CONFIG = 'odradek.mirror';
 
 export function topicMirrorRequest(topic: string): Pick<DescribeConfigsRequest, 'resources'> {
   return {

@@ -121,12 +121,15 @@ export const trimCases: readonly CliCase[] = [
         const { code, stderr } = await cli.failure(['topics', 'trim', ...args]);
         return `${code} ${stderr}`;
       };
-      assert.match(
-        await failure('compacted', '--all', '--yes'),
-        /^1 odradek: delete records from compacted-0: POLICY_VIOLATION: .*cleanup\.policy/,
-      );
-      assert.match(await failure('compacted', '--all'), /^2 odradek: Delete up to 1 record .*--yes/);
-      assert.deepEqual(await earliestOffsets(cli, 'compacted'), [0]);
+      await cli.text(['topics', 'create', 'both', '-c', 'cleanup.policy=compact,delete']);
+      await cli.text(['produce', 'both', '--key', 'k'], { input: 'v\n' });
+      for (const flags of [['--dry-run'], ['--dry-run', '--force'], ['--yes']])
+        assert.match(
+          await failure('both', 'compacted', '--all', ...flags),
+          /^1 odradek: delete records: POLICY_VIOLATION: Cannot trim compacted: cleanup\.policy/,
+        );
+      assert.match(await failure('both', '--all'), /^2 odradek: Delete up to 1 record .*--yes/);
+      for (const topic of ['both', 'compacted']) assert.deepEqual(await earliestOffsets(cli, topic), [0]);
       assert.match(
         await failure('compactd', '--all'),
         /UNKNOWN_TOPIC_OR_PARTITION \(did you mean compacted\?\)/,

@@ -1,4 +1,4 @@
-/** Finds the risks of a change that the cluster would accept, for the CLI, the HTTP API and the console. */
+/** Finds the risks of a change before it is applied, for the CLI, the HTTP API and the console. */
 import { REPLAY_TOPIC } from '../../../base/replay-topic.ts';
 import { ClientError } from '../../client-error.ts';
 import { REMOTE_METADATA_TOPIC } from '../../metadata-cache.ts';
@@ -8,6 +8,7 @@ import { checkCompaction } from './compaction.ts';
 import { checkMinIsr } from './min-isr.ts';
 import { checkRegistryTopic } from './registry-topic.ts';
 import type { Risk, TopicChange } from './topic-change.ts';
+import { checkTrimming } from './trimming.ts';
 
 interface InternalTopic {
   readonly code: Risk['code'];
@@ -70,6 +71,7 @@ export async function findRisks(admin: Admin, change: TopicChange, registryTopic
     ...checkInternalTopics(change),
     ...(await checkCompaction(admin, change, isInternal, registryTopic).catch(asRisk('compaction'))),
     ...(await checkMinIsr(admin, change).catch(asRisk('min.insync.replicas'))),
+    ...(await checkTrimming(admin, change)),
   ];
 }
 

@@ -44,10 +44,21 @@ export interface Risk {
     | 'INTERNAL_TOPIC'
     | 'COMPACTED_TOPIC'
     | 'CLEANUP_POLICY'
+    | 'POLICY_VIOLATION'
     | 'CHECK_FAILED';
   readonly message: string;
-  /** Whether the change is refused unless it is forced. Other risks are warnings. */
+  /** Whether the change is refused. Other risks are warnings. */
   readonly isBlocking: boolean;
+}
+
+/** Whether the brokers themselves reject the change, so that forcing it does not help. */
+export function isRejection({ code }: Risk): boolean {
+  return code === 'POLICY_VIOLATION';
+}
+
+/** Returns the messages of the risks that refuse a change unless it is forced. */
+export function reasonsToForce(risks: readonly Risk[]): string[] {
+  return risks.filter((risk) => risk.isBlocking && !isRejection(risk)).map(({ message }) => message);
 }
 
 const MAX_TOPICS_PER_REQUEST = 1_000;

@@ -214,7 +214,11 @@ export type ProposedChange = z.infer<typeof ProposedChange>;
 export const ChangeRisks = z.object({
   risks: z
     .array(
-      ErrorBody.shape.error.extend({ isBlocking: z.boolean().describe('Whether the change needs `force`') }),
+      ErrorBody.shape.error.extend({
+        isBlocking: z
+          .boolean()
+          .describe('Whether the change is refused. `force` overrides every code except POLICY_VIOLATION'),
+      }),
     )
     .describe('A check that could not run has the code CHECK_FAILED'),
 });

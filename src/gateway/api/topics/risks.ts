@@ -1,6 +1,6 @@
 import { ResourceType } from '../../../client/admin/configs.ts';
 import { findRisks } from '../../../client/admin/safety/change-risks.ts';
-import type { TopicChange } from '../../../client/admin/safety/topic-change.ts';
+import { reasonsToForce, type TopicChange } from '../../../client/admin/safety/topic-change.ts';
 import type { Caller } from '../../auth/caller.ts';
 import type { GatewayConfig } from '../../config.ts';
 import { jsonRoute, type Route } from '../../http/route.ts';
@@ -38,8 +38,7 @@ export async function requireSafe(
 ): Promise<void> {
   if (query.force) return;
   const risks = await findRisks(caller.admin, toChange(topic, change), config.registry?.topic);
-  const reasons = risks.filter(({ isBlocking }) => isBlocking).map(({ message }) => message);
-  refuseUnlessForced(reasons, query);
+  refuseUnlessForced(reasonsToForce(risks), query);
 }
 
 function toChange(topic: string, change: ProposedChange): TopicChange {

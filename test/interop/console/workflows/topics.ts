@@ -43,6 +43,13 @@ async function lifecycle({ page, goto, checkPage, api, cli }: ConsoleFixture): P
   await retention.getByText('Topic override').waitFor({ state: 'hidden' });
   await cli(['produce', 'shipments', '-p', '0'], { input: 'a\nb\nc\n' });
   await goto('topics/shipments?tab=partitions');
+  await api('PATCH', 'topics/shipments/configs?force=true', { set: { 'cleanup.policy': 'compact' } });
+  await click(page, 'Delete records');
+  await page.getByLabel('Type shipments to confirm').fill('shipments');
+  await page.getByText('Cannot trim shipments').waitFor();
+  assert.ok(await page.getByRole('dialog').getByRole('button', { name: 'Delete records' }).isDisabled());
+  assert.equal(await page.getByLabel('Force this change').count(), 0);
+  await page.keyboard.press('Escape');
   await api('PATCH', 'topics/shipments/configs?force=true', { set: { 'cleanup.policy': 'compact,delete' } });
   await click(page, 'Add partitions');
   await page.getByText('shipments is compacted').waitFor();
