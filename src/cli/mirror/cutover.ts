@@ -130,7 +130,7 @@ async function showPreview(
   printLines(session.note, problemLines(withoutTabulated(request, problems)));
   return request.mode === 'promote'
     ? `Stop mirroring ${listed(topics)} and allow writes`
-    : `Fail over ${listed(topics)} and give up the records that are not copied`;
+    : `Fail over ${listed(topics)}, abort open transactions and give up the records that are not copied`;
 }
 
 /** The table of a failover has its lag, stops and transactions. */
@@ -189,7 +189,7 @@ async function attempt(
     const current = await cutOver(admin, { ...request, isPreview: true });
     // A blocker starts nothing, and may pass by waiting.
     if (current.problems.some(isBlocker)) return current;
-    requireSameCutover(previewed, current);
+    requireSameCutover(request.mode, previewed, current);
   }
   return await cutOver(admin, request);
 }

@@ -25,6 +25,8 @@ import { requireNoneAdded, requireUnchanged } from './previewed.ts';
 const REPORT_TIMEOUT_MS = 3_000;
 /** Fits in a client's request even with the longest topic names. */
 const MAX_COPIES_PER_REQUEST = 2000;
+/** Confirming a failover accepts these in any topic. They come and go while the source is written to. */
+const ACCEPTED_BY_FAILOVER: ReadonlySet<string> = new Set(['lag', 'open-transactions']);
 
 export interface CutoverPreview {
   readonly topics: readonly string[];
@@ -66,9 +68,15 @@ export async function cutOver(admin: Admin, cutover: CutoverRequest): Promise<Cu
  * Messages are not compared, because they include figures such as the lag.
  * @throws StalePreviewError if the topics differ, or there is a new problem
  */
-export function requireSameCutover(previewed: CutoverPreview, current: CutoverPreview): void {
+export function requireSameCutover(
+  mode: CutoverRequest['mode'],
+  previewed: CutoverPreview,
+  current: CutoverPreview,
+): void {
   const risksOf = ({ problems }: CutoverPreview): string[] =>
-    problems.map(({ code, topic }) => (topic === null ? code : `${code} in ${topic}`));
+    problems
+      .filter(({ code }) => mode === 'promote' || !ACCEPTED_BY_FAILOVER.has(code))
+      .map(({ code, topic }) => (topic === null ? code : `${code} in ${topic}`));
   requireNoneAdded('topic', previewed.topics, current.topics);
   requireUnchanged('The number of topics', previewed.topics.length, current.topics.length);
   requireNoneAdded('problem', risksOf(previewed), risksOf(current));

@@ -5,6 +5,7 @@ import { executeDeletion } from '../../../src/cli/mirror/changes.ts';
 import { executeCutover } from '../../../src/cli/mirror/cutover.ts';
 import { printStatus } from '../../../src/cli/mirror/status.ts';
 import type { Ask, Session } from '../../../src/cli/session.ts';
+import { requireSameCutover } from '../../../src/client/admin/mirror-admin.ts';
 import { mirrorTopicState } from '../../../src/metadata/mirrors/mirror-records.ts';
 import { consume, produce, startPair, T0 } from '../mirror-fixture.ts';
 import { cutOver, run, status } from './virtual-cli.ts';
@@ -132,20 +133,59 @@ for (const [name, command] of Object.entries(CONFIRMED))
     );
   });
 
-test('a confirmed failover fails if it would abort a transaction that the preview did not show', async () => {
-  const { pair, source, producer } = await startWithOpenTransaction();
-  await source.wait(producer.commit());
-  await pair.catchUp();
+/** Runs a command, and confirms its question once `meanwhile` has ended. */
+async function confirmAfter(
+  pair: Awaited<ReturnType<typeof startPair>>,
+  mode: 'promote' | 'failover',
+  meanwhile: () => Promise<unknown>,
+): Promise<string> {
   const reply = Promise.withResolvers<boolean>();
   let isAsked = false;
   const ask: Ask = () => ((isAsked = true), reply.promise);
-  const output = run(pair, (session) => executeCutover(session, { ...WHOLE_MIRROR, mode: 'failover' }, ask));
-  await source.waitUntil('the command asks', () => isAsked);
-  await source.wait(producer.begin());
-  await produce(source, ['c'], producer);
-  await pair.catchUp();
+  const output = run(pair, (session) => executeCutover(session, { ...WHOLE_MIRROR, mode }, ask));
+  await pair.source.waitUntil('the command asks', () => isAsked);
+  await meanwhile();
   reply.resolve(true);
-  assert.match(await source.wait(output), /FAILED: A new problem \(open-transactions/);
+  return await pair.source.wait(output);
+}
+
+test('a confirmed failover accepts a transaction and lag that the preview did not show', async () => {
+  const { pair, source, producer } = await startWithOpenTransaction();
+  await source.wait(producer.commit());
+  await pair.catchUp();
+  const output = await confirmAfter(pair, 'failover', async () => {
+    await source.wait(producer.begin());
+    await produce(source, ['c'], producer);
+    await pair.catchUp();
+  });
+  assert.match(output, /^Failed over 1 topic/m);
+  const lagging = { topics: ['t'], problems: [{ code: 'lag', topic: 't' }] };
+  requireSameCutover('failover', { ...lagging, problems: [] }, lagging);
+});
+
+test('a confirmed failover fails if a partition has stopped since the question', async () => {
+  const { pair, source } = await startWithOpenTransaction();
+  const output = await confirmAfter(pair, 'failover', async () => {
+    await source.wait(source.admin.deleteTopics(['t']));
+    await source.createTopic('t', [[1]]);
+    await produce(source, ['c']);
+    await pair.waitUntil('t has stopped', ({ topics }) => topics[0]?.partitions[0]?.stop !== null);
+  });
+  assert.match(output, /FAILED: A new problem \(stopped in t\)/);
+});
+
+test('a confirmed promotion waits for a transaction that the preview did not show', async () => {
+  const { pair, source, producer } = await startWithOpenTransaction();
+  await source.wait(producer.commit());
+  await pair.catchUp();
+  const output = await confirmAfter(pair, 'promote', async () => {
+    await source.wait(producer.begin());
+    await produce(source, ['c'], producer);
+    await pair.catchUp();
+    const { clock } = source.clientPorts;
+    clock.schedule(clock.monotonicMs() + 5000, () => void producer.commit());
+  });
+  assert.match(output, /^Waiting: .*open transactions.*^Promoted 1 topic/ms);
 });
 
 test('failover does not report a stopped partition as having no lag', async () => {

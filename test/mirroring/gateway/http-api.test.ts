@@ -98,11 +98,16 @@ describe('mirrors in the HTTP API', { concurrency: true }, () => {
     await api.fails(/^409 CUTOVER_BLOCKED: .*transaction/, 'POST /mirrors/prod/cutover', PROMOTE);
     const mode = 'failover';
     const previewed = await api.ok(Cutover, 'POST /mirrors/prod/cutover/preview', { mode });
-    const failsWith = (expected: RegExp, older: Partial<Cutover>): Promise<void> =>
-      api.fails(expected, 'POST /mirrors/prod/cutover', { mode, previewed: { ...previewed, ...older } });
-    await failsWith(/^409 PREVIEW_CHANGED: A new topic \(orders\)/, { topics: [] });
-    await failsWith(/^409 PREVIEW_CHANGED: A new problem/, { problems: [] });
-    await api.ok(Cutover, 'POST /mirrors/prod/cutover', { mode, previewed });
+    await api.fails(/^409 PREVIEW_CHANGED: A new topic \(orders\)/, 'POST /mirrors/prod/cutover', {
+      mode,
+      previewed: { ...previewed, topics: [] },
+    });
+    await api.fails(/^409 PREVIEW_CHANGED: A new problem/, 'POST /mirrors/prod/cutover', {
+      ...PROMOTE,
+      previewed: { ...previewed, problems: [] },
+    });
+    // A failover aborts the transactions that began after the preview too.
+    await api.ok(Cutover, 'POST /mirrors/prod/cutover', { mode, previewed: { ...previewed, problems: [] } });
     await awaitPartition(api, {
       state: 'failed-over',
       failover: { missingOffsets: '0', abortedTransactions: [{ sourceProducerId: '77', firstOffset: '0' }] },

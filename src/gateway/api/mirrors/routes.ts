@@ -125,7 +125,7 @@ export const MIRROR_ROUTES: readonly Route[] = [
     response: Cutover,
     async handle({ caller, params: { mirror }, body: { previewed, ...request } }) {
       if (previewed !== undefined)
-        requireSameCutover(previewed, await requestCutover(caller, mirror, request, true));
+        requireSameCutover(request.mode, previewed, await requestCutover(caller, mirror, request, true));
       return await requestCutover(caller, mirror, request, false);
     },
   }),
