@@ -389,9 +389,12 @@ test('a change of the draft, of a dynamic scope or of what is evaluated counts',
     },
   });
   const meta = { $ref: MODERN.$schema };
+  const email = { ...STRING, format: 'email', pattern: '^[a-z]+@[a-z-]+[.]com$' };
   check([
     [date, { ...MODERN, ...date }],
     [{ ...MODERN, ...date }, date, 'FORMAT_CHANGED #/format'],
+    // The pattern allows `a@b-.com`, as Zod's does, but the format does not.
+    [{ ...MODERN, ...email }, email, 'FORMAT_CHANGED #/format'],
     [evaluating(INTEGER), evaluating(NUMBER)],
     [evaluating(NUMBER), evaluating(INTEGER), 'UNEVALUATED_PROPERTIES_NARROWED #/unevaluatedProperties'],
     [listOf('strings'), listOf('numbers'), 'DYNAMIC_REF_CHANGED #/dynamicRef'],
