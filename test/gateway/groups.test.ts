@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { BROKER_TIMEOUT_MS } from '../../src/client/admin/best-effort-admin.ts';
 import { encodeSubscription } from '../../src/client/consumer-protocol.ts';
 import { Balancer, DrainPreview } from '../../src/gateway/api/balancer/model.ts';
 import { ClusterSummary } from '../../src/gateway/api/cluster/model.ts';
@@ -19,6 +20,8 @@ import {
 } from '../../src/gateway/api/topics/model.ts';
 import { Transaction } from '../../src/gateway/api/transactions/model.ts';
 import { Broker } from '../../src/index.ts';
+import type { TimerHandle } from '../../src/io/clock.ts';
+import { NodeClock } from '../../src/io/node/clock.ts';
 import { ApiCalls, startRestricted } from '../harness/gateway/api-calls.ts';
 import { GroupMembers } from '../harness/gateway/group-members.ts';
 import { startTestGateway } from '../harness/gateway/in-process.ts';
@@ -312,6 +315,16 @@ test('a user sees only the groups and the topics that the ACLs allow', async (t)
   assert.equal((await limited.ok(GroupDetail, on('owned', 'GET /group'))).lag, '2');
 });
 
+/** Can keep timeouts from expiring. The shorter timers, such as backoffs, always run. */
+class PatientClock extends NodeClock {
+  hasTimeouts = true;
+
+  override schedule(deadlineMs: number, callback: () => void): TimerHandle {
+    const isSuspended = !this.hasTimeouts && deadlineMs - this.monotonicMs() > BROKER_TIMEOUT_MS / 2;
+    return super.schedule(deadlineMs, isSuspended ? () => undefined : callback);
+  }
+}
+
 test('an offline share coordinator blocks neither other groups nor topics', async (t) => {
   const degraded = await Broker.startCluster({
     nodes: 3,
@@ -322,7 +335,8 @@ test('an offline share coordinator blocks neither other groups nor topics', asyn
       'share.coordinator.state.topic.replication.factor': 1,
     },
   });
-  const other = await startTestGateway({ bootstrap: degraded.bootstrapServers });
+  const clock = new PatientClock();
+  const other = await startTestGateway({ bootstrap: degraded.bootstrapServers, clock });
   const owner = new GroupMembers(degraded.bootstrapServers);
   const abandon = new AbortController();
   t.after(async () => {
@@ -340,17 +354,22 @@ test('an offline share coordinator blocks neither other groups nor topics', asyn
     assert.equal((await calls.ok(GroupDetail, on('classic', 'GET /group'))).lag, '0');
   });
 
+  clock.hasTimeouts = false;
+  // The fault only counts the requests that have reached the group coordinator.
+  const held = degraded.failNext('DescribeShareGroupOffsets', {
+    delayMs: 1,
+    times: 2,
+    includeInternal: true,
+  });
   let answered = 0;
   for (const path of ['groups', on('share', 'group')])
     fetch(`${other.url}api/v1/${path}`, { signal: abandon.signal }).then(
       () => answered++,
       () => undefined,
     );
-  // The blocked requests take a few round trips to reach the group coordinator.
-  for (let i = 0; i < 5; i++) {
-    assert.equal((await calls.ok(GroupDetail, on('classic', 'GET /group'))).lag, '0');
-    await calls.ok(TopicDetail, 'GET /topics/jobs');
-  }
+  await retryUntilPasses(async () => assert.equal(held.struck, 2));
+  assert.equal((await calls.ok(GroupDetail, on('classic', 'GET /group'))).lag, '0');
+  await calls.ok(TopicDetail, 'GET /topics/jobs');
   assert.equal(answered, 0);
 });
 

@@ -3,6 +3,7 @@ import { LineLogger } from '../../../src/base/logger.ts';
 import type { GatewayConfig } from '../../../src/gateway/config.ts';
 import { startGateway } from '../../../src/gateway/gateway.ts';
 import { accessFromProperties } from '../../../src/gateway/host/cluster-access.ts';
+import type { Clock } from '../../../src/io/clock.ts';
 import { findPackageFile } from '../../../src/io/node/package-files.ts';
 import { createWorkerPorts } from '../../../src/io/node/ports.ts';
 
@@ -14,6 +15,7 @@ export interface TestGatewayOptions {
   readonly readOnly?: boolean;
   readonly pathPrefix?: string;
   readonly overrides?: Partial<GatewayConfig>;
+  readonly clock?: Clock;
 }
 
 export interface ApiResponse {
@@ -62,7 +64,7 @@ export async function startTestGateway(options: TestGatewayOptions): Promise<Tes
   const logger = new LineLogger({}, (level, message, _inherited, fields) => {
     if (level === 'error') errors.push(new Error(message, { cause: fields?.['error'] }));
   });
-  const ports = createWorkerPorts();
+  const ports = { ...createWorkerPorts(), ...(options.clock && { clock: options.clock }) };
   // Workers start in less than half the time from the bundle.
   const gateway = await startGateway(config, ports, logger, findPackageFile('gateway.cjs'));
   const url = gateway.urls.console ?? '';
