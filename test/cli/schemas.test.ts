@@ -9,19 +9,17 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
-import { createSchemaCheck } from '../../src/cli/produce/schema-check.ts';
-import { Admin } from '../../src/client/admin/admin.ts';
+import { Cluster } from '../../src/client/cluster.ts';
 import { ProduceResponse } from '../../src/gateway/api/records/produce/model.ts';
 import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
 import { Broker } from '../../src/index.ts';
-import { NodeClock } from '../../src/io/node/clock.ts';
 import { RegistryClient, type Schema } from '../../src/schema/registry-client.ts';
-import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
-import { ValueSchemaCheck } from '../../src/topic-data/write/value-schema.ts';
+import { describeTopic, TopicReader } from '../../src/topic-data/scan/topic-reader.ts';
+import { hasStoredSubject } from '../../src/topic-data/write/stored-subjects.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
-import { startTestGateway } from '../harness/gateway/in-process.ts';
+import { jsonClient, startTestGateway } from '../harness/gateway/in-process.ts';
 import { ACL_SETTINGS } from '../harness/gateway/registry-scenarios.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { certificateFor, testCa } from '../harness/security/tls.ts';
@@ -102,36 +100,76 @@ test("a value without its topic's schema is produced only by force", async () =>
   await output('schemas delete typed-value --yes');
 });
 
-test('a named registry that cannot be asked stops produce, but the default one need not exist', async () => {
-  const url = `http://127.0.0.1:${unusedPort}`;
+test('a named registry that cannot be asked stops produce', async () => {
   assert.match(
-    (await odradek(`produce kept --schema-registry-url ${url}`, 'text\n', 2)).stderr,
+    (await odradek(`produce kept --schema-registry-url http://127.0.0.1:${unusedPort}`, 'text\n', 2)).stderr,
     /unknown whether kept needs one\. Cannot reach .*--force/,
-  );
-  const registry = new RegistryClient(httpRegistryTransport({ url }));
-  const check = new ValueSchemaCheck(new TopicCodec('kept', { registry, clock: new NodeClock() }), true);
-  assert.equal(
-    await check.findMismatch([{ topic: 'kept', key: null, value: Buffer.from('text'), headers: [] }]),
-    null,
   );
 });
 
-test('produce tries the default registry only if the cluster stores schemas', async (t) => {
-  await using plain = await Broker.start();
+test("without a named registry, produce and import go by the cluster's registry topic", async () => {
+  await broker.createTopic('stored');
+  await output('schemas register stored-value', order('id'));
+  assert.match((await odradek('produce stored', 'text\n', 2, '')).stderr, /stored has a value schema/);
+  const load = `replay import ${file('plain.csv', 'value\ntext\n')} --to stored --dry-run`;
+  assert.match((await odradek(load, '', 1, '')).stderr, /Line 2: stored has a value schema.*--force/);
+
+  await using other = await Broker.start();
+  const elsewhere = `produce stored -b ${other.bootstrapServers}`;
+  assert.doesNotMatch((await odradek(elsewhere, 'text\n', 0, '')).stderr, /schema/);
+  await output('schemas delete stored-value --yes');
+});
+
+test("a user who may not read the registry's topic can produce", async () => {
+  await using secured = await Broker.start({
+    topics: ['_schemas', 't'],
+    settings: {
+      'authorizer.class.name': ACL_SETTINGS['authorizer.class.name'],
+      'allow.everyone.if.no.acl.found': true,
+    },
+  });
+  const key = JSON.stringify({ keytype: 'SCHEMA', subject: 't-value', version: 1 });
+  await secured.produce('_schemas', [{ key, value: '{}' }]);
+  const target = `-b ${secured.bootstrapServers}`;
+  await output(`acls add -u ANONYMOUS -o Describe --topic _schemas ${target}`);
+  const { stderr } = await odradek(`produce t ${target}`, 'text\n', 0, '');
+  assert.match(stderr, /Warning: Cannot check .* without Read on _schemas/);
+});
+
+test("the registry's topic shows the same subjects as the registry", async (t) => {
   const { ports, close } = realPorts();
-  const admin = new Admin(ports, { bootstrap: [plain.bootstrapServers] });
-  t.after(() => admin.close());
-  t.after(close);
-  const { env } = process;
-  t.after(() => (process.env = env));
-  process.env = { XDG_CONFIG_HOME: directory.path };
-  // Creating a check sends no request to a registry.
-  const create = (address: string) =>
-    createSchemaCheck(admin, 't', { bootstrapServer: [address], timeout: '1s' });
-  assert.equal(await create(plain.bootstrapServers), null);
-  await plain.createTopic('_schemas');
-  assert.notEqual(await create(plain.bootstrapServers), null);
-  assert.equal(await create('kafka.invalid:9092'), null);
+  const cluster = new Cluster(ports, { bootstrap: [bootstrap] });
+  t.after(() => (cluster.close(), close()));
+  const call = jsonClient(gateway.registryUrl);
+  const options = {
+    topic: '_schemas',
+    isolation: 'read_uncommitted',
+    retryMs: 30_000,
+    signal: t.signal,
+  } as const;
+  const steps = [
+    ['POST', '/subjects/s/versions', { schema: '"int"' }, true],
+    ['POST', '/subjects/s/versions', { schema: '"long"' }, true],
+    ['DELETE', '/subjects/s/versions/2', undefined, true],
+    ['DELETE', '/subjects/s', undefined, false],
+    ['POST', '/subjects/s/versions', { schema: '"double"' }, true],
+    ['DELETE', '/subjects/s/versions/3', undefined, false],
+    ['DELETE', '/subjects/s?permanent=true', undefined, false],
+    ['POST', '/subjects/target/versions', { schema: '"int"', metadata: { properties: { a: 's' } } }, false],
+    ['PUT', '/config/s', { alias: 'target' }, true],
+    ['DELETE', '/config/s', undefined, false],
+    ['DELETE', '/subjects/target', undefined, false],
+  ] as const;
+  for (const [method, path, body, exists] of steps) {
+    assert.equal((await call(method, path, body)).status, 200, path);
+    const reader = new TopicReader(cluster, await describeTopic(cluster, '_schemas', 30_000), options);
+    const { status } = await call('GET', '/subjects/s/versions/latest');
+    assert.deepEqual(
+      [await hasStoredSubject(reader, 's'), status === 200],
+      [exists, exists],
+      `${method} ${path}`,
+    );
+  }
 });
 
 test('schemas are registered, checked, listed and deleted', async () => {

@@ -39,7 +39,8 @@ Schemas:
   valueSchemaId of a line is ignored.
 
   If the registry has the subject TOPIC-value, a value without a schema needs
-  --force. It also does if a registry is configured but cannot be asked.`;
+  --force. It also does if a registry is configured but cannot be asked. Without
+  one, the subject is looked up in the cluster's registry topic.`;
 
 export function produceCommand(): Command {
   const command = withConnectionOptions(

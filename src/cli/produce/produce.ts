@@ -80,7 +80,7 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     const template = encoder === null ? plainTemplate : { ...plainTemplate, encodings: encoder.encodings };
     const otherPartitioner = findOtherPartitioner(resolveConnectionProperties(flags).source?.properties);
     const target = await TargetTopic.describe(session, topic, { policy: flags, partition, otherPartitioner });
-    const schemaCheck = flags.force === true ? null : await createSchemaCheck(session.admin, topic, flags);
+    const schemaCheck = flags.force === true ? null : createSchemaCheck(session, topic, flags);
     const { maxMessageBytes } = target.destination;
     const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
     const { ports, clientOptions, timeoutMs } = session;

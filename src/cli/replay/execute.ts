@@ -8,9 +8,11 @@ import { openReplay, type Replay, type ReplayJob } from '../../topic-data/write/
 import type { ReplayChoices } from '../../topic-data/write/replay/options.ts';
 import type { ReplayProgress } from '../../topic-data/write/replay/preview.ts';
 import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
+import type { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
 import { type ConfirmationFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CODECS } from '../produce/produce.ts';
+import { createSchemaCheck } from '../produce/schema-check.ts';
 import type { DecodingFlags } from '../schemas/codec-options.ts';
 import { onDemandCodec } from '../schemas/on-demand-codec.ts';
 import { confirm, type Session, withSession } from '../session.ts';
@@ -36,9 +38,9 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
   await withSession(flags, async (session) => {
     const codecOf = (topic: string): TopicCodec => onDemandCodec(topic, flags, session.ports.clock);
     const stop = new AbortController();
-    const replay = await openReplay(job, options, { ...session, codecOf, stopSignal: stop.signal }).catch(
-      throwAsUsageError,
-    );
+    const schemaCheckOf = (topic: string): ValueSchemaCheck => createSchemaCheck(session, topic, flags);
+    const clients = { ...session, codecOf, schemaCheckOf, stopSignal: stop.signal };
+    const replay = await openReplay(job, options, clients).catch(throwAsUsageError);
     try {
       const previewing = replay.preview((record) =>
         toSample(record, codecOf(job.kind === 'range' ? job.topic : record.topic).withLogicalTypes()),

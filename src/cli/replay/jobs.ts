@@ -9,7 +9,6 @@ import type { Selection } from '../../topic-data/write/sources/range-source.ts';
 import { parseInteger, parseKeyValuePairs, UsageError } from '../command-options.ts';
 import { type FilterFlags, parseFilterQuery } from '../consume/filter-options.ts';
 import { parseEncoding } from '../encoding-option.ts';
-import { isRegistryNamed } from '../schemas/registry-connection.ts';
 import { executeReplay, type ReplayFlags } from './execute.ts';
 
 interface ResendFlags extends ReplayFlags {
@@ -89,7 +88,6 @@ export function importFile(path: string, flags: ImportFlags): Promise<void> {
       name: basename(path),
       textEncoding,
       encodings: { key, value },
-      isRegistryOptional: !isRegistryNamed(flags),
       read: () => readFile(path),
     },
     flags,

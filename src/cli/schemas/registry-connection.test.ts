@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { redactValue } from '../profile/client-properties.ts';
-import { connectRegistry, isRegistryNamed, usesDefaultRegistry } from './registry-connection.ts';
+import { connectRegistry, NO_REGISTRY, registrySetting } from './registry-connection.ts';
 
 test('the default registry is used only with a local cluster', (t) => {
   const { env } = process;
@@ -21,7 +21,7 @@ test('the default registry is used only with a local cluster', (t) => {
 
 test('the URL none, which every test inherits, selects no registry', async () => {
   const flags = { bootstrapServer: ['localhost'], timeout: '1s' };
-  assert.deepEqual([isRegistryNamed(flags), usesDefaultRegistry(flags)], [false, false]);
+  assert.equal(registrySetting(flags), NO_REGISTRY);
   await assert.rejects(connectRegistry(flags).subjects(), /No schema registry is configured/);
 });
 

@@ -50,14 +50,9 @@ export function connectRegistry(flags: RegistryFlags): RegistryClient {
   });
 }
 
-/** Whether the user has named a registry, as opposed to the default one, which need not exist. */
-export function isRegistryNamed(flags: RegistryFlags): boolean {
-  const { urls } = resolveRegistry(flags);
-  return urls !== null && urls !== NO_REGISTRY;
-}
-
-export function usesDefaultRegistry(flags: RegistryFlags): boolean {
-  return resolveRegistry(flags).urls === null && findRemoteAddress(flags) === undefined;
+/** Returns the URLs that the user has named, `NO_REGISTRY`, or null if the default applies. */
+export function registrySetting(flags: RegistryFlags): string | null {
+  return resolveRegistry(flags).urls;
 }
 
 /**

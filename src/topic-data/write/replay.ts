@@ -23,6 +23,7 @@ import { type DeadLetterReplay, openDeadLetters } from './sources/dead-letter-so
 import { type FileImport, openFile } from './sources/file-source.ts';
 import { openCopy, type RangeCopy } from './sources/range-source.ts';
 import { openResend, type Resend } from './sources/resend-source.ts';
+import { ValueSchemaCheck } from './value-schema.ts';
 
 export type ReplayJob = Resend | RangeCopy | DeadLetterReplay | FileImport;
 
@@ -37,6 +38,8 @@ export interface ReplayClients extends Pick<SourceContext, 'codecOf'> {
   readonly admin: Admin;
   /** Defaults to the brokers' setting. */
   readonly registryTopic?: string | undefined;
+  /** Defaults to asking the registry of the topic's codec. */
+  readonly schemaCheckOf?: SourceContext['schemaCheckOf'];
   /** How long a read or a write is retried. */
   readonly timeoutMs: number;
   /** Stops reading. A run still completes the window that it is writing, and reports. */
@@ -130,6 +133,7 @@ function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayCli
         ports.clock.wallMs(),
       ),
     codecOf: (topic, formats) => clients.codecOf(topic, formats),
+    schemaCheckOf: clients.schemaCheckOf ?? ((topic) => ValueSchemaCheck.of(clients.codecOf(topic))),
     async openReader(topic) {
       const info = await describeTopic(cluster, topic, timeoutMs);
       return new TopicReader(cluster, info, {

@@ -102,12 +102,11 @@ export async function registryTopics(
   return existing.map(({ name }) => name).filter((name) => name === DEFAULT_TOPIC || name === configured);
 }
 
-/** Whether the cluster shows this client a topic in which a registry stores schemas. */
-export async function hasRegistryTopic(admin: Admin): Promise<boolean> {
-  const exists = async (name: string | undefined): Promise<boolean> =>
-    name !== undefined &&
-    (await admin.describeTopics([name])).some(({ partitions }) => partitions.length > 0);
-  return (await exists(DEFAULT_TOPIC)) || (await exists(await configuredTopic(admin)));
+/** Returns the topic in which a registry stores schemas, if the cluster shows this client one. */
+export async function findRegistryTopic(admin: Admin): Promise<string | undefined> {
+  const names = [...new Set([(await configuredTopic(admin)) ?? DEFAULT_TOPIC, DEFAULT_TOPIC])];
+  const topics = await admin.describeTopics(names);
+  return names.find((each) => topics.some(({ name, partitions }) => name === each && partitions.length > 0));
 }
 
 /**

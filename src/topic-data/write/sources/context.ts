@@ -6,6 +6,7 @@ import type { Destination, OutgoingRecord, WritePolicy } from '../destination.ts
 import type { Destinations } from '../replay/destinations.ts';
 import type { ReplayChoices } from '../replay/options.ts';
 import type { Positions } from '../replay/positions.ts';
+import type { ValueSchemaCheck } from '../value-schema.ts';
 
 export interface SourceContext {
   readonly options: ReplayChoices;
@@ -21,4 +22,5 @@ export interface SourceContext {
   /** The reader sees only committed records. */
   openReader(topic: string): Promise<TopicReader>;
   codecOf(topic: string, options?: CodecOptions): TopicCodec;
+  schemaCheckOf(topic: string): ValueSchemaCheck;
 }

@@ -1,7 +1,5 @@
 /** Imports JSON Lines or CSV. */
 import { ClientError } from '../../../client/client-error.ts';
-import { SchemaError } from '../../../schema/format.ts';
-import { RegistryError } from '../../../schema/registry-client.ts';
 import { frameOf } from '../../codec/framing.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { Pacer } from '../../pacer.ts';
@@ -16,6 +14,7 @@ import { nameFlag } from '../replay/options.ts';
 import { unwrittenRanges } from '../replay/positions.ts';
 import { rangeMatcher } from '../replay/ranges.ts';
 import type { ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
+import type { ValueSchemaCheck } from '../value-schema.ts';
 import type { SourceContext } from './context.ts';
 
 export interface FileImport {
@@ -28,12 +27,10 @@ export interface FileImport {
   /** Assumed if there is no byte order mark. Null means UTF-8. */
   readonly textEncoding: string | null;
   readonly encodings: PartEncodings;
-  /** Whether an unreachable registry means that there is none, because its address is only a default. */
-  readonly isRegistryOptional?: boolean;
 }
 
 interface ImportDestination extends Destination {
-  readonly hasValueSchema: boolean | RegistryError;
+  readonly schemaCheck: ValueSchemaCheck;
 }
 
 /**
@@ -44,7 +41,7 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
   const codec = context.codecOf(file.to);
   const destination = {
     ...(await context.destinations.require(file.to)),
-    hasValueSchema: await hasValueSubject(codec, file),
+    schemaCheck: context.schemaCheckOf(file.to),
   };
   const newPass = (): FilePass => new FilePass(file, context, destination, codec);
   const validation = newPass();
@@ -165,34 +162,18 @@ class FilePass {
     const rejection = await this.#context.destinations.rejectionOf(record);
     if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
     const { options } = this.#context;
-    const mismatch = options.force === true ? null : this.#schemaMismatchOf(record, input);
+    const mismatch = options.force === true ? null : await this.#schemaMismatchOf(record, input);
     if (mismatch === null) return { partition: 0, offset: this.line, record };
     const message = `Line ${this.line}: ${mismatch}; use ${nameFlag(options, 'force')} to write it anyway`;
     throw new TopicDataError('unprocessable', 'SCHEMA_MISMATCH', message);
   }
 
-  #schemaMismatchOf(record: OutgoingRecord, { encodings }: FileRecord): string | null {
-    const { topic, hasValueSchema } = this.#destination;
-    if (hasValueSchema !== false && record.value !== null && frameOf(record, 'value') === null)
-      return hasValueSchema === true
-        ? `${topic} has a value schema, but the value is not encoded with one, so consumers may fail on it`
-        : `The value has no schema, and it is unknown whether ${topic} needs one. ${hasValueSchema.message}`;
+  async #schemaMismatchOf(record: OutgoingRecord, { encodings }: FileRecord): Promise<string | null> {
+    const mismatch = await this.#destination.schemaCheck.findMismatch([record]);
+    if (mismatch !== null) return mismatch.reason;
     for (const part of PARTS)
       if (this.#file.encodings[part]?.encoding === 'schema' && !encodings?.[part] && frameOf(record, part))
         return `The ${part} is given as bytes, so it would keep a schema ID that may belong to another registry`;
     return null;
-  }
-}
-
-/** Returns the error if the registry cannot tell. */
-async function hasValueSubject(codec: TopicCodec, file: FileImport): Promise<boolean | RegistryError> {
-  try {
-    await codec.encoder('value', { encoding: 'schema' });
-    return true;
-  } catch (error) {
-    if (error instanceof SchemaError) return false;
-    if (!(error instanceof RegistryError)) throw error;
-    const isAbsent = error.status === 404 || (error.status === 503 && file.isRegistryOptional === true);
-    return !isAbsent && error;
   }
 }

@@ -54,7 +54,7 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
     encoded.push({ ...outgoing, ...placeRecord(outgoing, destination, policy, nowMs) });
     if (pacer.isDue) await pacer.pause();
   }
-  const mismatch = body.force === true ? null : await new ValueSchemaCheck(codec).findMismatch(encoded);
+  const mismatch = body.force === true ? null : await ValueSchemaCheck.of(codec).findMismatch(encoded);
   if (mismatch !== null)
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
