@@ -133,7 +133,6 @@ test('an unfinished replay keeps its relative time, and blocks a changed selecti
     range: { topic: 'changing' },
     to,
   });
-  assert.equal((await preview({ range: { topic: 'changing', offset: '499' }, to })).records, 1);
   await run(lastHour(Date.now() + 1));
   assert.deepEqual(await valuesIn(to), numbers(500));
 
@@ -209,6 +208,71 @@ test('every run retries the records that could not be evaluated, until it is tol
   assert.partialDeepStrictEqual(refused, { written: 0, error: { code: 'RECORD_REJECTED' } });
 });
 
+test('a replay keeps its offsets to itself from before its first write until its last', async () => {
+  await createWith('claimed', numbers(500));
+  for (const topic of ['claimed-copy', 'claimed-race']) await fixture.createTopic(topic, 1);
+  const copy = (to: string, range: object = {}) => ({ range: { topic: 'claimed', ...range }, to });
+  await (await startSlowly(copy('claimed-copy'))).stop();
+  await fixture.api.fails(/^409 UNFINISHED_REPLAY/, 'POST /replays', copy('claimed-copy', { offset: '499' }));
+
+  // Neither has written anything when the other one is opened.
+  broker.failNext('InitProducerId', { delayMs: 300, times: 2 });
+  const responses = [{}, { since: '1970-01-02' }].map((range) =>
+    post('replays', copy('claimed-race', range)),
+  );
+  const texts = await Promise.all(responses.map(async (response) => await (await response).text()));
+  assert.equal(texts.filter((text) => /(UNFINISHED|OVERLAPPING)_REPLAY/.test(text)).length, 1, String(texts));
+  assert.deepEqual(await valuesIn('claimed-race'), numbers(500));
+});
+
+test('hidden and deleted records are reported, also after a preview, a stop or a moved start', async () => {
+  await createWith('gaps', numbers(300));
+  await fixture.createTopic('gaps-copy', 1);
+  const trim = async (offset: number) =>
+    assert.ifError((await fixture.admin.deleteRecords([{ topic: 'gaps', partition: 0, offset }]))[0]?.error);
+  const request = { range: { topic: 'gaps' }, to: 'gaps-copy' };
+  const { written } = await (await startSlowly(request)).stop();
+  await trim(100);
+  await (await startSlowly(request)).stop();
+  const deleted = (count: number) => ({ outcome: 'incomplete', omitted: [{ reason: 'deleted', count }] });
+  assert.partialDeepStrictEqual(await run(request), deleted(100 - written));
+  await fixture.write('gaps', [{ value: 'lost' }, { value: 'kept' }]);
+  await trim(301);
+  assert.partialDeepStrictEqual(await run(request), { ...deleted(1), written: 1 });
+
+  await fixture.createTopic('gaps-recent', 1);
+  const producer = fixture.producer({ transactionalId: 'gaps' });
+  await producer.begin();
+  await fixture.write('gaps', [{ value: 'hidden' }], producer);
+  const lastHour = (since: number) => ({
+    range: { topic: 'gaps', since: String(since), sinceAgeMs: 3_600_000 },
+    to: 'gaps-recent',
+    again: true,
+  });
+  const first = lastHour(Date.now() - 3_600_000);
+  const previewed = await preview(first);
+  await producer.commit();
+  const report = await resume(first, previewed);
+  assert.partialDeepStrictEqual(report, { outcome: 'incomplete', omitted: [{ reason: 'open-transaction' }] });
+  assert.equal((await run(lastHour(Date.now() + 1000))).outcome, 'complete');
+  assert.deepEqual(await valuesIn('gaps-recent'), ['kept', 'hidden']);
+});
+
+test('skipped dead letters are sent by another replay, and then given up by the first', async () => {
+  for (const topic of ['rescued', 'rescued-dlq']) await fixture.createTopic(topic, 1);
+  const headers = textHeaders('__connect.errors.', { topic: 'rescued', partition: 0 });
+  const request = { deadLetters: { topic: 'rescued-dlq' } };
+  await fixture.write('rescued-dlq', [{ value: 'skipped' }]);
+  assert.equal((await run(request)).outcome, 'incomplete');
+  await fixture.write('rescued-dlq', [{ value: 'later', headers }]);
+  const rescue = { deadLetters: { topic: 'rescued-dlq', filter: 'offset == 0' }, to: 'rescued' };
+  await fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', rescue);
+  await run({ ...rescue, again: true });
+  assert.partialDeepStrictEqual(await run({ ...request, force: true }), { written: 1, skipped: 1 });
+  assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0 });
+  assert.deepEqual(await valuesIn('rescued'), ['skipped', 'later']);
+});
+
 test('a position outlasts all retention, and the open transaction of another replay does not hide it', async () => {
   await createWith('kept', numbers(3));
   await fixture.createTopic('kept-copy', 1);
@@ -259,7 +323,8 @@ test('the next run retries the failed records, and finds out whether a lost comm
   await fixture.createTopic('narrow', 1, { 'max.message.bytes': '500' });
   const request = { range: { topic: 'mixed' }, to: 'narrow' };
   for (const written of [3, 0]) {
-    const report = await run(request);
+    // With failed records, repeating `again` does not start over either.
+    const report = await run({ ...request, again: true });
     assert.deepEqual(
       [report.outcome, report.written, ...problemsOf(report)],
       ['failed', written, 'failed 1-2', 'failed 3-4'],
@@ -271,7 +336,7 @@ test('the next run retries the failed records, and finds out whether a lost comm
     [{ name: 'max.message.bytes', value: '5000', operation: ConfigOperation.SET }],
   );
   await eventually('the limit is raised', async () => (await preview(request)).failed === 0, WAIT);
-  // A run starts with a transaction that it aborts.
+  // A run's first transaction has only its claim.
   broker.failNext('EndTxn', { delayMs: 1 });
   broker.failNext('EndTxn', { disconnect: 'after' });
   broker.failNext('EndTxn', { error: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED' });

@@ -64,7 +64,7 @@ test('a filtered copy into the same topic writes the committed records of its pr
   await eventually('the commit is visible', async () => (await valuesIn('loop')).length === 4, WAIT);
 
   const { outcome, cursor, ranges } = await resume(request, previewed);
-  assert.deepEqual([outcome, cursor], ['complete', null]);
+  assert.deepEqual([outcome, cursor], ['incomplete', null]);
   assert.deepEqual(ranges, [{ topic: 'loop', partition: 0, startOffset: '7', endOffset: '9', records: 2 }]);
   assert.deepEqual(
     await valuesIn('loop'),

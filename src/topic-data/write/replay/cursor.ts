@@ -1,27 +1,33 @@
 /**
  * A replay cursor limits a run to ranges of its source: `ID,0:10-20,1@3:0-5`. A partition may be followed by
- * its leader epoch, and the ID by `/SINCE-UNTIL` and by `+GENERATION`.
+ * its leader epoch, and the ID by `/SINCE-UNTIL` and by `+GENERATION`. A range that ends in `h` was hidden by
+ * an open transaction, so the run reports it instead of writing what the preview could not show.
  */
 import { TopicDataError } from '../../topic-data-error.ts';
-import { joinRanges } from './ranges.ts';
+import { compareRanges, intersectRanges, subtractRanges } from './ranges.ts';
 import type { EpochRange, ReplaySource, SourceRange, TimeRange } from './source.ts';
 
 const HEAD = /^([\w-]+)(?:\/(\d{1,19})?-(\d{1,19})?)?(?:\+(\d{1,9}))?$/;
-const RANGE = /^(\d{1,9})(?:@(\d{1,9}))?:(\d{1,16})-(\d{1,16})$/;
+const RANGE = /^(\d{1,9})(?:@(\d{1,9}))?:(\d{1,16})-(\d{1,16})h?$/;
 
 export interface ReplayCursor {
   readonly times: TimeRange;
   /** See `StoredPosition`. */
   readonly generation: number;
   readonly ranges: readonly EpochRange[];
+  /** A part of `ranges`. */
+  readonly hidden: readonly SourceRange[];
 }
 
 export function encodeReplayCursor(source: ReplaySource, ranges: readonly SourceRange[]): string {
   const { id, epochs, times: { since = '', until = '' } = {}, position } = source;
   const head = id + (since || until ? `/${since}-${until}` : '');
-  const texts = joinRanges(ranges).map(({ partition, startOffset, endOffset }) => {
+  const hidden = new Set(intersectRanges(ranges, source.unreadable?.hidden ?? []));
+  const parts = [...subtractRanges(ranges, [...hidden]), ...hidden].sort(compareRanges);
+  const texts = parts.map((range) => {
+    const { partition, startOffset, endOffset } = range;
     const epoch = epochs?.get(partition) ?? -1;
-    return `${partition}${epoch < 0 ? '' : `@${epoch}`}:${startOffset}-${endOffset}`;
+    return `${partition}${epoch < 0 ? '' : `@${epoch}`}:${startOffset}-${endOffset}${hidden.has(range) ? 'h' : ''}`;
   });
   return [position?.generation ? `${head}+${position.generation}` : head, ...texts].join(',');
 }
@@ -45,5 +51,6 @@ export function decodeReplayCursor(sourceId: string, cursor: string | undefined)
       throw new TopicDataError('invalid', 'INVALID_CURSOR', 'The cursor is malformed');
     ranges.push({ partition, epoch, startOffset, endOffset });
   }
-  return { times: { since, until }, generation: Number(generation), ranges };
+  const hidden = ranges.filter((_, i) => texts[i]?.endsWith('h'));
+  return { times: { since, until }, generation: Number(generation), ranges, hidden };
 }

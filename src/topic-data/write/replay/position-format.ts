@@ -14,9 +14,10 @@ export interface DescribedPosition extends StoredPosition {
 /** A partition, and then the ends of its ranges, each as its distance from the one before. */
 type PackedRanges = readonly [partition: number, ...distances: number[]];
 
-interface Value extends Omit<DescribedPosition, 'selected' | 'remaining' | 'skipped'> {
+interface Value extends Omit<DescribedPosition, 'selected' | 'writtenSpans' | 'remaining' | 'skipped'> {
   readonly version: number;
   readonly selected: readonly (readonly [partition: number, epoch: number, start: number, end: number])[];
+  readonly writtenSpans: readonly PackedRanges[];
   readonly remaining: readonly PackedRanges[];
   readonly skipped: readonly PackedRanges[];
 }
@@ -28,6 +29,7 @@ export function encodePosition({ identity, scope }: ReplayPosition, position: St
     conditions: identity.conditions,
     scope,
     selected: position.selected.map((each) => [each.partition, each.epoch, each.startOffset, each.endOffset]),
+    writtenSpans: pack(position.writtenSpans),
     remaining: pack(position.remaining),
     skipped: pack(position.skipped),
   } satisfies Value);
@@ -36,7 +38,7 @@ export function encodePosition({ identity, scope }: ReplayPosition, position: St
 /** Returns null if another program, or a later release, has written the value. */
 export function decodePosition(text: string): DescribedPosition | null {
   try {
-    const { version, selected, remaining, skipped, ...rest } = JSON.parse(text) as Value;
+    const { version, selected, writtenSpans, remaining, skipped, ...rest } = JSON.parse(text) as Value;
     if (version !== VERSION) return null;
     return {
       ...rest,
@@ -48,6 +50,7 @@ export function decodePosition(text: string): DescribedPosition | null {
           endOffset,
         }),
       ),
+      writtenSpans: unpack(writtenSpans),
       remaining: unpack(remaining),
       skipped: unpack(skipped),
     };

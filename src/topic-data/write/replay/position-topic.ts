@@ -26,6 +26,12 @@ export interface PositionClients {
   readonly signal: AbortSignal;
 }
 
+export interface PositionValues {
+  readonly committed: Map<string, string>;
+  /** The keys and values of the transactions that were still open. */
+  readonly pending: [key: string, value: string][];
+}
+
 export class PositionTopic {
   readonly #clients: PositionClients;
   #info: TopicInfo | null = null;
@@ -82,13 +88,13 @@ export class PositionTopic {
   }
 
   /**
-   * Returns the committed values of the keys that start with `prefix`. It follows the transaction markers
+   * Returns the values of the keys that start with `prefix`. It follows the transaction markers
    * itself, because with `read_committed` the open transaction of a killed replay would hide all later ones.
    * @param endOffset defaults to the high watermark
    */
-  async read(prefix: string, endOffset?: number): Promise<Map<string, string>> {
-    const values = new Map<string, string>();
-    if (!(await this.exists())) return values;
+  async read(prefix: string, endOffset?: number): Promise<PositionValues> {
+    const committed = new Map<string, string>();
+    if (!(await this.exists())) return { committed, pending: [] };
     const { cluster, timeoutMs, signal } = this.#clients;
     const options = {
       topic: REPLAY_TOPIC,
@@ -101,8 +107,8 @@ export class PositionTopic {
     const pendingByProducer = new Map<number, RecordView[]>();
     const apply = (records: readonly RecordView[]): void => {
       for (const { key, value } of records)
-        if (value === null) values.delete(String(key));
-        else values.set(String(key), String(value));
+        if (value === null) committed.delete(String(key));
+        else committed.set(String(key), String(value));
     };
     for await (const [batch, records] of batchesOf(reader, end)) {
       const pending = pendingByProducer.get(batch.producerId) ?? [];
@@ -112,7 +118,8 @@ export class PositionTopic {
       else if (pendingByProducer.delete(batch.producerId) && readTransactionMarker(batch)?.type === 'COMMIT')
         apply(pending);
     }
-    return values;
+    const open = [...pendingByProducer.values()].flat().filter(({ value }) => value !== null);
+    return { committed, pending: open.map(({ key, value }) => [String(key), String(value)]) };
   }
 }
 
@@ -129,7 +136,7 @@ async function* batchesOf(
     let end = 0;
     for (const position of allBatches) {
       const start = end;
-      batch.moveTo(bytes, position);
+      if (batch.moveTo(bytes, position).baseOffset >= endOffset) return;
       while ((records[end]?.offset ?? nextOffset) < batch.endOffset) end++;
       yield [batch, records.slice(start, end)];
     }

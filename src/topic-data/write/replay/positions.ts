@@ -15,17 +15,10 @@ import type { Secrets } from '../../../io/secrets.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { ReplayCursor } from './cursor.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
+import { claimsOf, findOverlap, leftoversOf } from './ownership.ts';
 import { decodePosition, type DescribedPosition, encodePosition } from './position-format.ts';
-import { type PositionClients, PositionTopic } from './position-topic.ts';
-import { intersectRanges, joinRanges, subtractRanges } from './ranges.ts';
-import type {
-  ReplayIdentity,
-  ReplayPosition,
-  ReplaySource,
-  SourceRange,
-  StoredPosition,
-  TimeRange,
-} from './source.ts';
+import { type PositionClients, PositionTopic, type PositionValues } from './position-topic.ts';
+import type { ReplayIdentity, ReplayPosition, ReplaySource, StoredPosition } from './source.ts';
 
 const ID_PREFIX = 'odradek-replay-';
 const ROUTE_DIGITS = 12;
@@ -67,80 +60,62 @@ export class Positions {
         throw this.explain(error);
       });
     const latest = this.#decode(values, id);
-    values.delete(id);
-    this.#others = [...values.values()].flatMap((value) => decodePosition(value) ?? []);
-    // An interrupted `again` is continued, so that repeating a command is always safe.
-    const isAgain = this.#options.again === true && latest?.isRead === true;
+    this.#others = othersOf(values, id);
+    const isRepeated = this.#options.again === true;
     // A run that found nothing may have decoded the records wrongly, and there is nothing to repeat.
-    const startsOver = isAgain || (latest?.written === 0 && latest.remaining.length === 0);
+    const isEmpty = latest?.written === 0 && latest.remaining.length === 0;
+    const startsOver = isEmpty || (isRepeated && latest !== null && isFinished(latest));
     const generation = cursor?.generation ?? (latest?.generation ?? 0) + Number(startsOver);
-    return {
-      identity,
-      scope: { to, filter, fileName },
-      id,
-      generation,
-      stored: ofGeneration(latest, generation),
-    };
+    const stored = ofGeneration(latest, generation);
+    const isAgain = stored?.isAgain ?? isRepeated;
+    const claimed = latest === null ? [] : claimsOf(latest);
+    return { identity, scope: { to, filter, fileName }, id, generation, isAgain, claimed, stored };
   }
 
   /**
    * Refuses a replay if only the user can tell whether its records are wanted a second time.
    * @throws TopicDataError
    */
-  requireNoRepetition({ position, ranges, times = {} }: ReplaySource): void {
+  requireNoRepetition(source: ReplaySource): void {
+    const { position, ranges } = source;
     const { again, cursor } = this.#options;
     if (position === null || again === true) return;
+    this.#requireNoOverlap(position, source, this.#others);
     const { identity, stored } = position;
-    const override = nameFlag(this.#options, 'again');
-    for (const other of this.#others) {
-      if (!mayRepeat(position, times, other)) continue;
-      const handled = subtractRanges(other.selected, [...other.remaining, ...other.skipped]);
-      const overlaps = (own: readonly SourceRange[]): boolean => intersectRanges(own, handled).length > 0;
-      // If the earlier runs overlap too, the user has accepted that.
-      if (!overlaps(ranges) || overlaps(stored?.selected ?? [])) continue;
-      const [code, article, remedy] =
-        other.remaining.length > 0
-          ? ['UNFINISHED_REPLAY', 'An unfinished', 'run that one again to finish it, or use']
-          : ['OVERLAPPING_REPLAY', 'An earlier', 'select only the records that you want, and use'];
-      const description = identity.name + (other.conditions === undefined ? '' : ` (${other.conditions})`);
-      throw new TopicDataError(
-        'conflict',
-        code,
-        `${article} replay of ${description} has written ${pluralize(other.written, 'record')}, which this one ` +
-          `may repeat; ${remedy} ${override} to write anyway`,
-      );
-    }
     // Succeeding without a write would defeat a deliberate repetition, such as a rollback to an earlier file.
     if (stored === null || identity.followsSource || ranges.length > 0 || cursor !== undefined) return;
     throw new TopicDataError(
       'conflict',
       'ALREADY_REPLAYED',
-      `This replay has already written its ${pluralize(stored.written, 'record')}; use ${override} to write a second copy`,
+      `This replay has already written its ${pluralize(stored.written, 'record')}; use ` +
+        `${nameFlag(this.#options, 'again')} to write a second copy`,
     );
   }
 
-  /** Fences all earlier runs, and returns their final result. */
-  async takeOver(producer: Producer, { id, generation }: ReplayPosition): Promise<StoredPosition | null> {
+  /**
+   * Fences all earlier runs, and returns their final result. It leaves a transaction open that has `claim`.
+   * Of two replays that overlap, the one whose claim is later in the topic sees the other and is refused.
+   */
+  async takeOver(
+    producer: Producer,
+    source: ReplaySource,
+    position: ReplayPosition,
+    claim: StoredPosition,
+  ): Promise<StoredPosition | null> {
+    const { id, generation } = position;
     await this.#topic.create();
     await producer.begin();
     // A former leader could report an outdated end offset, but it cannot acknowledge a record.
-    const { offset } = await producer.send({
-      topic: REPLAY_TOPIC,
-      partition: 0,
-      key: ID_PREFIX,
-      value: null,
-    });
-    await producer.abort();
-    return ofGeneration(
-      this.#decode(await this.#topic.read(id, offset < 0 ? undefined : offset), id),
-      generation,
-    );
+    const offset = await this.send(producer, position, claim);
+    const values = await this.#topic.read(id.slice(0, -SELECTION_DIGITS), offset < 0 ? undefined : offset);
+    if (this.#options.again !== true) this.#requireNoOverlap(position, source, othersOf(values, id));
+    return ofGeneration(this.#decode(values, id), generation);
   }
 
-  /** Adds the position to the producer's open transaction. */
-  async send(producer: Producer, position: ReplayPosition, next: StoredPosition): Promise<void> {
+  /** Adds the position to the producer's open transaction, and returns its offset. */
+  async send(producer: Producer, position: ReplayPosition, next: StoredPosition): Promise<number> {
     const value = encodePosition(position, next);
-    await producer.send({ topic: REPLAY_TOPIC, partition: 0, key: position.id, value });
+    return (await producer.send({ topic: REPLAY_TOPIC, partition: 0, key: position.id, value })).offset;
   }
 
   /** Waits until the last commit is visible to consumers. It stays committed even if this gives up. */
@@ -185,13 +160,45 @@ export class Positions {
         );
   }
 
+  #requireNoOverlap(
+    position: ReplayPosition,
+    source: ReplaySource,
+    others: readonly DescribedPosition[],
+  ): void {
+    const other = findOverlap(position, source, others);
+    if (other === undefined) return;
+    const { identity, stored } = position;
+    const again = nameFlag(this.#options, 'again');
+    const description = identity.name + (other.conditions === undefined ? '' : ` (${other.conditions})`);
+    const [code, article, remedy] =
+      other.remaining.length > 0
+        ? [
+            'UNFINISHED_REPLAY',
+            'An unfinished',
+            `run that one again to finish it, or use ${again} to write anyway`,
+          ]
+        : [
+            'OVERLAPPING_REPLAY',
+            'An earlier',
+            `select only the records that you want, and use ${again} to write anyway`,
+          ];
+    const verb =
+      other.written === 0 ? 'has selected records' : `has written ${pluralize(other.written, 'record')}`;
+    throw new TopicDataError(
+      'conflict',
+      code,
+      `${article} replay of ${description} ${verb}, which this one may repeat; ` +
+        (stored === null ? remedy : 'continue with that one, or select a later start'),
+    );
+  }
+
   #digest(value: unknown, digits: number): string {
     const hash = this.#secrets.hash('sha256', Buffer.from(JSON.stringify(value)));
     return hash.toString('hex').slice(0, digits);
   }
 
-  #decode(values: ReadonlyMap<string, string>, id: string): StoredPosition | null {
-    const value = values.get(id);
+  #decode({ committed }: PositionValues, id: string): StoredPosition | null {
+    const value = committed.get(id);
     const position = value === undefined ? null : decodePosition(value);
     if (position !== null || value === undefined || this.#options.again === true) return position;
     throw new TopicDataError(
@@ -203,21 +210,6 @@ export class Positions {
   }
 }
 
-/** Returns what earlier runs have left over, and the part of `wanted` that follows what they selected. */
-export function unwrittenRanges(
-  position: Pick<ReplayPosition, 'identity' | 'stored'> | null,
-  wanted: readonly SourceRange[],
-): SourceRange[] {
-  if (!position?.stored) return joinRanges(wanted);
-  const { selected, remaining, skipped } = position.stored;
-  const earlier = selected.map((range) => ({ ...range, startOffset: 0 }));
-  return joinRanges([
-    ...remaining,
-    ...skipped,
-    ...(position.identity.followsSource ? subtractRanges(wanted, earlier) : []),
-  ]);
-}
-
 export function replayChanged(): TopicDataError {
   return new TopicDataError(
     'conflict',
@@ -226,18 +218,15 @@ export function replayChanged(): TopicDataError {
   );
 }
 
-/** Whether a replay may write a record of `other` again, given that their offsets overlap. */
-function mayRepeat({ scope }: ReplayPosition, times: TimeRange, other: DescribedPosition): boolean {
-  const differ = (name: keyof typeof scope): boolean =>
-    scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];
-  const precedes = (a: TimeRange, b: TimeRange): boolean =>
-    Number(a.until ?? Infinity) <= Number(b.since ?? 0);
-  if (other.written === 0 || differ('to') || differ('fileName')) return false;
-  // A changed filter or file probably continues an unfinished replay, but after a finished one it is new
-  // work.
-  if (other.remaining.length > 0) return true;
-  if (scope.fileName !== undefined || differ('filter')) return false;
-  return !precedes(times, other.times) && !precedes(other.times, times);
+function othersOf({ committed, pending }: PositionValues, id: string): DescribedPosition[] {
+  return [...committed, ...pending].flatMap(
+    ([key, value]) => (key === id ? null : decodePosition(value)) ?? [],
+  );
+}
+
+/** Whether `again` starts over. A command that has it is still safe to repeat while it has leftovers. */
+function isFinished(stored: StoredPosition): boolean {
+  return stored.isAgain ? leftoversOf(stored).length === 0 : stored.isRead;
 }
 
 function ofGeneration(latest: StoredPosition | null, generation: number): StoredPosition | null {

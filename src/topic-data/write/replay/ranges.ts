@@ -1,10 +1,14 @@
 /** Set operations on source ranges. Every result is disjoint, sorted and free of empty ranges. */
 import type { SourcePosition, SourceRange } from './source.ts';
 
+export function compareRanges(a: SourceRange, b: SourceRange): number {
+  return a.partition - b.partition || a.startOffset - b.startOffset;
+}
+
 /** Sorts ranges that do not overlap, and joins those that touch. */
 export function joinRanges(ranges: readonly SourceRange[]): SourceRange[] {
   const joined: SourceRange[] = [];
-  const sorted = ranges.toSorted((a, b) => a.partition - b.partition || a.startOffset - b.startOffset);
+  const sorted = ranges.toSorted(compareRanges);
   for (const { partition, startOffset, endOffset } of sorted) {
     if (startOffset >= endOffset) continue;
     const last = joined.at(-1);

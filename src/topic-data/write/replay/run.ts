@@ -17,7 +17,7 @@ import { MAX_FAILED_RANGES, MAX_SKIPPED_RANGES } from './limits.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
 import { PROGRESS_INTERVAL_MS, type ReplayProgress } from './preview.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
-import { rangeMatcher, subtractRanges } from './ranges.ts';
+import { intersectRanges, rangeMatcher, subtractRanges } from './ranges.ts';
 import { SkippedRanges } from './skipped-ranges.ts';
 import type { ReplaySource, SourceItem, SourcePass, SourceRange } from './source.ts';
 import { type ReplayWarning, WarningCounts } from './warnings.ts';
@@ -145,7 +145,7 @@ export class ReplayRun {
       if (this.#nextSendMs > nowMs) await sleep(clock, this.#nextSendMs - nowMs, stopSignal);
       await this.#collect(item);
     }
-    await this.#writeWindow([]);
+    await this.#writeWindow([], this.#options.source.unreadable?.hidden);
   }
 
   async #collect(item: SourceItem): Promise<void> {
@@ -170,10 +170,10 @@ export class ReplayRun {
   }
 
   /** After a stop, the window is left to the next run. */
-  async #writeWindow(unread: readonly SourceRange[]): Promise<void> {
+  async #writeWindow(unread: readonly SourceRange[], hidden: readonly SourceRange[] = []): Promise<void> {
     const { writer, stopSignal, choices } = this.#options;
     if (stopSignal.aborted) return;
-    const skipped = this.#skippedRanges.within(this.#ranges);
+    const skipped = intersectRanges([...this.#skippedRanges.ranges, ...hidden], this.#ranges);
     if (skipped.length > MAX_SKIPPED_RANGES)
       throw new TopicDataError(
         'unprocessable',
@@ -186,13 +186,14 @@ export class ReplayRun {
     await this.#writing;
   }
 
+  /** Deleted offsets count as unread until the end, so that the run that reports also reports them. */
   #unread(): SourceRange[] {
     const read = Array.from(this.#positions, ([partition, endOffset]) => ({
       partition,
       startOffset: 0,
       endOffset,
     }));
-    return subtractRanges(this.#ranges, read);
+    return subtractRanges(this.#ranges, subtractRanges(read, this.#options.source.unreadable?.deleted ?? []));
   }
 
   #checkpoint(pass: SourcePass): ReplayCheckpoint {

@@ -40,14 +40,18 @@ export type SourceItem = SourcePosition & Conversion;
 export interface StoredPosition {
   /** How often the user has asked to write the same records again. */
   readonly generation: number;
+  /** Whether this generation was asked for with `again`. */
+  readonly isAgain: boolean;
   /** The number of records, by all runs of this generation. */
   readonly written: number;
   readonly times: TimeRange;
   /** For each partition, the offsets that the runs have selected. */
   readonly selected: readonly EpochRange[];
+  /** For each partition, the offsets from the first written record to the last. */
+  readonly writtenSpans: readonly SourceRange[];
   /** The failed and the unread part of `selected`. */
   readonly remaining: readonly SourceRange[];
-  /** The part of `selected` with records that were skipped or could not be evaluated. */
+  /** The part of `selected` with records that were skipped, not evaluated, or hidden by a transaction. */
   readonly skipped: readonly SourceRange[];
   /** Whether only failed records remain. */
   readonly isRead: boolean;
@@ -87,6 +91,9 @@ export interface ReplayPosition {
   /** The key of the position, and the transactional ID. */
   readonly id: string;
   readonly generation: number;
+  readonly isAgain: boolean;
+  /** The offsets that earlier runs have claimed and not written. */
+  readonly claimed: readonly SourceRange[];
   /** Null if this generation has not committed anything. */
   readonly stored: StoredPosition | null;
 }
@@ -96,6 +103,10 @@ export interface ReplaySource {
   readonly id: string;
   /** Disjoint, and ascending within a partition. Fixed when the source is opened. */
   readonly ranges: readonly SourceRange[];
+  /** The partitions of the selection, if it also has empty ones. Defaults to the spans of `ranges`. */
+  readonly spans?: readonly SourceRange[];
+  /** The parts of `ranges` that were deleted before the run, or that an open transaction hides from it. */
+  readonly unreadable?: Readonly<Record<'deleted' | 'hidden', readonly SourceRange[]>>;
   /** By partition, a leader epoch in which the log contained the ranges. */
   readonly epochs?: ReadonlyMap<number, number>;
   readonly times?: TimeRange;

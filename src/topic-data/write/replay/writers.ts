@@ -4,7 +4,8 @@ import { ClientError, UnknownOutcomeError } from '../../../client/client-error.t
 import type { Producer } from '../../../client/producer/producer.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { OutgoingRecord } from '../destination.ts';
-import { type Positions, replayChanged, unwrittenRanges } from './positions.ts';
+import { leftoversOf, unwrittenRanges } from './ownership.ts';
+import { type Positions, replayChanged } from './positions.ts';
 import { ProblemList } from './problems.ts';
 import { joinRanges, spansOf, subtractRanges } from './ranges.ts';
 import type { ReplayPosition, ReplaySource, SourcePosition, SourceRange, StoredPosition } from './source.ts';
@@ -15,6 +16,12 @@ const RECORD_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.MESSAGE_TOO_LARGE,
   ErrorCode.INVALID_RECORD,
   ErrorCode.INVALID_TIMESTAMP,
+]);
+
+const FENCING_ERRORS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.PRODUCER_FENCED,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.INVALID_TXN_STATE,
 ]);
 
 export type PendingRecord = SourcePosition & { readonly record: OutgoingRecord };
@@ -105,7 +112,8 @@ export class TransactionalWriter extends Writer {
   readonly #source: ReplaySource;
   readonly #position: ReplayPosition;
   readonly #positions: Positions;
-  #hasCommitted = false;
+  /** The last position that this run has committed. */
+  #committed: StoredPosition | null = null;
 
   constructor(producer: Producer, source: ReplaySource, position: ReplayPosition, positions: Positions) {
     super(producer, source);
@@ -114,23 +122,25 @@ export class TransactionalWriter extends Writer {
     this.#positions = positions;
   }
 
-  /** Fences any other run and completes its transaction. It may have written more since the preview. */
+  /** Fences any other run, which may have written more since the preview, and claims what remains. */
   async start(): Promise<void> {
-    const { ranges, times = {} } = this.#source;
-    if (ranges.length === 0 && this.earlier === null) return;
+    const { ranges } = this.#source;
+    if (ranges.length === 0) return;
+    const claimOf = (remaining: readonly SourceRange[]): StoredPosition =>
+      this.#positionAfter({ records: [], unread: remaining, skipped: [] }, remaining);
     try {
-      this.earlier = await this.#positions.takeOver(this.producer, this.#position);
+      this.earlier = await this.#positions.takeOver(
+        this.producer,
+        this.#source,
+        this.#position,
+        claimOf(ranges),
+      );
+      this.remaining = this.#remainingAfter(this.earlier);
+      await this.#positions.send(this.producer, this.#position, claimOf(this.remaining));
     } catch (error) {
       await this.#fail(this.#positions.explain(error));
     }
-    const stored = this.earlier;
-    const remaining = unwrittenRanges({ ...this.#position, stored }, ranges);
-    const hasOtherTimes =
-      stored !== null &&
-      (stored.times.until !== times.until ||
-        (stored.remaining.length > 0 && stored.times.since !== times.since));
-    if (hasOtherTimes || subtractRanges(remaining, ranges).length > 0) throw replayChanged();
-    this.remaining = remaining;
+    await this.#commit([], claimOf(this.remaining));
   }
 
   async write(window: Window): Promise<void> {
@@ -142,9 +152,10 @@ export class TransactionalWriter extends Writer {
           ? this.remaining.length === 0
           : subtractRanges(this.remaining, remaining).length === 0;
       if (records.length === 0 && isUnchanged) return;
-      const deliveries = await this.#send({ ...window, records }, remaining);
+      const next = this.#positionAfter({ ...window, records }, remaining);
+      const deliveries = await this.#send(records, next);
       const errors = deliveries.flatMap(({ error }) => error ?? []);
-      if (errors.length === 0) return await this.#commit(deliveries, remaining);
+      if (errors.length === 0) return await this.#commit(deliveries, next);
       if (!errors.some(isRecordError))
         return await this.#fail(errors.find(({ reason }) => reason !== 'TRANSACTION_FAILED') ?? errors[0]);
       await this.producer.abort();
@@ -157,18 +168,49 @@ export class TransactionalWriter extends Writer {
   }
 
   async finish(): Promise<void> {
-    if (this.#hasCommitted) await this.#positions.awaitMarkers(this.#position);
+    if (this.#committed !== null) await this.#positions.awaitMarkers(this.#position);
+  }
+
+  /** @throws TopicDataError if that is more than the preview showed */
+  #remainingAfter(stored: StoredPosition | null): SourceRange[] {
+    const { ranges, times = {} } = this.#source;
+    const remaining = unwrittenRanges({ ...this.#position, stored }, ranges);
+    const hasOtherTimes =
+      stored !== null &&
+      (stored.times.until !== times.until ||
+        (leftoversOf(stored).length > 0 && stored.times.since !== times.since));
+    if (hasOtherTimes || subtractRanges(remaining, ranges).length > 0) throw replayChanged();
+    return remaining;
+  }
+
+  #positionAfter({ records, unread, skipped }: Window, remaining: readonly SourceRange[]): StoredPosition {
+    const { generation, isAgain } = this.#position;
+    const { ranges, spans = ranges, epochs, times = {} } = this.#source;
+    const { written = 0, selected = [], writtenSpans = [] } = this.#committed ?? this.earlier ?? {};
+    const current = spans.map((range) => ({ ...range, epoch: epochs?.get(range.partition) ?? -1 }));
+    const added = Array.from(
+      Map.groupBy(records, ({ partition }) => partition),
+      ([partition, members]) => ({
+        partition,
+        startOffset: (members[0] as PendingRecord).offset,
+        endOffset: (members.at(-1) as PendingRecord).offset + 1,
+      }),
+    );
+    return {
+      generation,
+      isAgain,
+      written: written + records.length,
+      times,
+      selected: spansOf([...selected, ...current]),
+      writtenSpans: spansOf([...writtenSpans, ...added]),
+      remaining,
+      skipped,
+      isRead: unread.length === 0,
+    };
   }
 
   /** The position goes first, so that no record is appended unless it can be stored. */
-  async #send({ records, unread, skipped }: Window, remaining: readonly SourceRange[]): Promise<Delivery[]> {
-    const { generation } = this.#position;
-    const { ranges, epochs, times = {} } = this.#source;
-    const current = ranges.map((range) => ({ ...range, epoch: epochs?.get(range.partition) ?? -1 }));
-    const selected = spansOf([...(this.earlier?.selected ?? []), ...current]);
-    const written = (this.earlier?.written ?? 0) + this.written.count + records.length;
-    const isRead = unread.length === 0;
-    const next = { generation, written, times, selected, remaining, skipped, isRead };
+  async #send(records: readonly PendingRecord[], next: StoredPosition): Promise<Delivery[]> {
     try {
       await this.producer.begin();
       await this.#positions.send(this.producer, this.#position, next);
@@ -178,7 +220,7 @@ export class TransactionalWriter extends Writer {
     return await this.deliver(records);
   }
 
-  async #commit(deliveries: readonly Delivery[], remaining: readonly SourceRange[]): Promise<void> {
+  async #commit(deliveries: readonly Delivery[], position: StoredPosition): Promise<void> {
     try {
       await this.producer.commit();
     } catch (error) {
@@ -188,8 +230,8 @@ export class TransactionalWriter extends Writer {
     }
     for (const { source, partition, offset } of deliveries)
       this.written.add(source.record.topic, partition, offset);
-    this.remaining = remaining;
-    this.#hasCommitted = true;
+    this.remaining = position.remaining;
+    this.#committed = position;
   }
 
   /** If the abort fails too, the next run or the transaction timeout completes it. */
@@ -208,8 +250,7 @@ function isRecordError(error: ClientError): boolean {
 }
 
 function isFenced(error: unknown): boolean {
-  const errorCode = error instanceof ClientError ? error.errorCode : ErrorCode.NONE;
-  return errorCode === ErrorCode.PRODUCER_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH;
+  return error instanceof ClientError && FENCING_ERRORS.has(error.errorCode);
 }
 
 function takenOver(): TopicDataError {

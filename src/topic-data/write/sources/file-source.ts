@@ -11,7 +11,7 @@ import { type InputRecord, RecordReader } from '../file/record-reader.ts';
 import { type FileRecord, type PartEncodings, PARTS } from '../file/record-template.ts';
 import { decodeReplayCursor } from '../replay/cursor.ts';
 import { nameFlag } from '../replay/options.ts';
-import { unwrittenRanges } from '../replay/positions.ts';
+import { unwrittenRanges } from '../replay/ownership.ts';
 import { rangeMatcher } from '../replay/ranges.ts';
 import type { ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
 import type { ValueSchemaCheck } from '../value-schema.ts';

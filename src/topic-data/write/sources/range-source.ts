@@ -1,20 +1,17 @@
 /** Reads a filtered range of a topic. Its end offsets are fixed, so a copy into the same topic ends. */
-import { ClientError } from '../../../client/client-error.ts';
 import type { CodecOptions } from '../../codec/formats.ts';
 import { type FilterQuery, filterOf, type RecordFilter } from '../../filter/record-filter.ts';
-import { deletedOffsets, type Omission } from '../../scan/omissions.ts';
-import { awaitStableEnds } from '../../scan/open-transactions.ts';
+import type { Omission } from '../../scan/omissions.ts';
 import { RangeScan } from '../../scan/range-scan.ts';
-import { planRanges, planScan, type ReadPlan, type ScanQuery } from '../../scan/read-plan.ts';
+import type { ReadPlan, ScanQuery } from '../../scan/read-plan.ts';
 import type { TopicReader } from '../../scan/topic-reader.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
-import { decodeReplayCursor, type ReplayCursor } from '../replay/cursor.ts';
+import { decodeReplayCursor } from '../replay/cursor.ts';
 import { nameFlag } from '../replay/options.ts';
-import { unwrittenRanges } from '../replay/positions.ts';
-import { intersectRanges, rangeMatcher, spansOf } from '../replay/ranges.ts';
+import { leftoversOf } from '../replay/ownership.ts';
+import { rangeMatcher } from '../replay/ranges.ts';
 import type {
   Conversion,
-  EpochRange,
   ReplayIdentity,
   ReplayPosition,
   ReplaySource,
@@ -25,6 +22,7 @@ import type {
   TimeRange,
 } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
+import { planUnwritten, type Progress, requireUntruncated, throwIfFailed } from './range-plan.ts';
 import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
 
 const MAX_CONDITION_LENGTH = 100;
@@ -51,11 +49,6 @@ interface RangeJob extends Pick<ReplayIdentity, 'route' | 'to' | 'followsSource'
   readonly newConverter: () => Converter;
   /** Throws if no record may be left to a later run. */
   readonly onSkip?: (position: SourcePosition, reason: string) => void;
-}
-
-interface Progress {
-  readonly position: ReplayPosition | null;
-  readonly cursor: ReplayCursor | null;
 }
 
 type Converter = (record: StoredRecord) => Conversion | Promise<Conversion>;
@@ -117,7 +110,7 @@ export async function openRange(
     // A replay whose source was truncated can never finish.
     const isStuck = error instanceof TopicDataError && error.code === 'SOURCE_CHANGED' && cursor === null;
     if (!isStuck || !position?.stored || context.options.again !== true) throw error;
-    const restarted = { ...position, generation: position.generation + 1, stored: null };
+    const restarted = { ...position, generation: position.generation + 1, isAgain: true, stored: null };
     return await openAt(reader, context, requested, { position: restarted, cursor });
   }
 }
@@ -133,13 +126,20 @@ async function openAt(
   const filter = filterOf(selection, context.codecOf(reader.topic, selection));
   const restart = 'start a new replay';
   const remedy = position?.stored ? `use ${nameFlag(context.options, 'again')} to start over` : restart;
-  const { plan, ranges } = await planUnwritten(reader, selection, { position, cursor }, remedy);
-  const epochs = new Map(ranges.map(({ partition }) => [partition, reader.leaderEpochOf(partition)]));
+  const { plan, ranges, spans, unreadable } = await planUnwritten(
+    reader,
+    selection,
+    { position, cursor },
+    remedy,
+  );
+  const epochs = new Map(spans.map(({ partition }) => [partition, reader.leaderEpochOf(partition)]));
   await requireUntruncated(reader, cursor?.ranges ?? [], restart);
   await requireUntruncated(reader, position?.stored?.selected ?? [], remedy);
   return {
     id: sourceIdOf(reader),
     ranges,
+    spans,
+    unreadable,
     epochs,
     times,
     position,
@@ -193,15 +193,15 @@ function describeTime(time: string | undefined, ageMs: number | undefined): stri
   return time && (new Date(Number(time)).toJSON() ?? time);
 }
 
-/** An unfinished replay keeps the times that its ages meant when it started. */
+/** A replay with leftovers keeps the times that its ages meant when it started. */
 function timesOf(
   { since, until }: Selection,
   position: ReplayPosition | null,
   { options }: SourceContext,
 ): TimeRange {
   if (!position?.stored) return { since, until };
-  const { remaining, times } = position.stored;
-  if (remaining.length > 0) return { since: times.since, until: times.until };
+  const { times } = position.stored;
+  if (leftoversOf(position.stored).length > 0) return { since: times.since, until: times.until };
   if (until === times.until) return { since, until };
   // The position has passed the records that were too new, so it cannot tell them from the written ones.
   const end = describeTime(times.until, undefined);
@@ -211,70 +211,6 @@ function timesOf(
     `This replay has already written the records until ${end}; start at that time, or use ` +
       `${nameFlag(options, 'again')} to write the whole range`,
   );
-}
-
-async function planUnwritten(
-  reader: TopicReader,
-  selection: Selection,
-  { position, cursor }: Progress,
-  remedy: string,
-): Promise<{ readonly plan: ReadPlan; readonly ranges: SourceRange[] }> {
-  const isFixed = cursor !== null || (position?.stored && !position.identity.followsSource);
-  const whole = isFixed ? null : await planStable(reader, selection);
-  const ranges = unwrittenRanges(position, whole === null ? (cursor?.ranges ?? []) : rangesOf(whole));
-  if (whole !== null && !position?.stored) return { plan: whole, ranges };
-  const plan = await planRanges(reader, spansOf(ranges));
-  throwIfFailed(plan.errors);
-  for (const { partition, endOffset } of ranges) {
-    if (endOffset <= (plan.bounds.get(partition)?.endOffset ?? 0)) continue;
-    const message = `${reader.topic}-${partition} now ends before offset ${endOffset}, so it may have been truncated`;
-    throw new TopicDataError('conflict', 'SOURCE_CHANGED', `${message}; ${remedy}`);
-  }
-  // The plan also spans the records between the ranges, which have been written.
-  const gone = Array.from(plan.bounds, ([partition, { startOffset }]) => ({
-    partition,
-    startOffset: 0,
-    endOffset: startOffset,
-  }));
-  const omissions = [
-    ...intersectRanges(ranges, gone).map((each) =>
-      deletedOffsets(each.partition, each.startOffset, each.endOffset),
-    ),
-    ...(whole?.omissions.filter(({ reason }) => reason === 'open-transaction') ?? []),
-  ];
-  return { plan: { ...plan, omissions }, ranges };
-}
-
-/** A transaction that begins after the replay hides only records that the replay need not include. */
-async function planStable(reader: TopicReader, selection: Selection): Promise<ReadPlan> {
-  const blocked = await awaitStableEnds(reader, selection.partition ?? []);
-  const plan = await planScan(reader, selection);
-  throwIfFailed(plan.errors);
-  const omissions = plan.omissions.filter(
-    ({ reason, partition }) => reason !== 'open-transaction' || blocked.includes(partition),
-  );
-  return { ...plan, omissions };
-}
-
-/** A truncated log may have grown back, with other records at the same offsets. */
-export async function requireUntruncated(
-  reader: TopicReader,
-  ranges: readonly EpochRange[],
-  remedy: string,
-): Promise<void> {
-  const ends = spansOf(ranges).map(({ partition, epoch, endOffset }) => ({
-    partition,
-    epoch,
-    offset: endOffset,
-  }));
-  const results = await reader.validate(ends);
-  for (const { partition, offset } of ends) {
-    const result = results.get(partition);
-    if (result instanceof ClientError) throw result;
-    if (result === undefined || result.offset >= offset) continue;
-    const message = `${reader.topic}-${partition} was truncated to offset ${result.offset}; ${remedy}`;
-    throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
-  }
 }
 
 function startPass(
@@ -317,17 +253,4 @@ function startPass(
     fractionRead: () => scan.scannedOffsets / Math.max(1, scan.totalOffsets),
     omitted: () => scan.omissions.list(),
   };
-}
-
-function throwIfFailed(errors: ReadonlyMap<number, ClientError>): void {
-  const [error] = errors.values();
-  if (error !== undefined) throw error;
-}
-
-function rangesOf({ cursor, bounds }: ReadPlan): SourceRange[] {
-  return Array.from(bounds, ([partition, { endOffset }]) => ({
-    partition,
-    startOffset: cursor.positions.get(partition) as number,
-    endOffset,
-  }));
 }

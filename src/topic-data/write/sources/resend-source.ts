@@ -16,7 +16,7 @@ import type { ReplaySource, SourceItem, SourcePosition } from '../replay/source.
 import type { SourceContext } from './context.ts';
 import { findOrigins, stripDeadLetterHeaders } from './dead-letter-headers.ts';
 import { DeadLetterRouter, type Route } from './dead-letter-source.ts';
-import { requireUntruncated } from './range-source.ts';
+import { requireUntruncated } from './range-plan.ts';
 import { type StoredRecord, toOutgoingRecord, toStoredRecord } from './stored-record.ts';
 
 export interface PayloadEdit {

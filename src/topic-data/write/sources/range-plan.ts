@@ -1,0 +1,121 @@
+/** Decides which offsets of a topic a run is responsible for, including those that it cannot read. */
+import { ClientError } from '../../../client/client-error.ts';
+import { deletedOffsets, type Omission, unstableOffsets } from '../../scan/omissions.ts';
+import { awaitStableEnds } from '../../scan/open-transactions.ts';
+import { planRanges, planScan, type ReadPlan, type ScanQuery } from '../../scan/read-plan.ts';
+import type { TopicReader } from '../../scan/topic-reader.ts';
+import { TopicDataError } from '../../topic-data-error.ts';
+import type { ReplayCursor } from '../replay/cursor.ts';
+import { unwrittenRanges } from '../replay/ownership.ts';
+import { intersectRanges, joinRanges, spansOf, subtractRanges } from '../replay/ranges.ts';
+import type { EpochRange, ReplayPosition, ReplaySource, SourceRange, TimeRange } from '../replay/source.ts';
+
+export interface Progress {
+  readonly position: ReplayPosition | null;
+  readonly cursor: ReplayCursor | null;
+}
+
+export interface RangePlan extends Required<Pick<ReplaySource, 'ranges' | 'spans' | 'unreadable'>> {
+  readonly plan: ReadPlan;
+}
+
+/** @param remedy for a source that was truncated */
+export async function planUnwritten(
+  reader: TopicReader,
+  query: ScanQuery & TimeRange,
+  { position, cursor }: Progress,
+  remedy: string,
+): Promise<RangePlan> {
+  const isFixed = cursor !== null || (position?.stored && !position.identity.followsSource);
+  const wanted = isFixed ? (cursor?.ranges ?? []) : await findWanted(reader, query, position);
+  const ranges = unwrittenRanges(position, wanted);
+  const unpreviewed = intersectRanges(ranges, cursor?.hidden ?? []);
+  const spans = spansOf(subtractRanges(ranges, unpreviewed));
+  const plan = await planRanges(reader, spans);
+  throwIfFailed(plan.errors);
+  // The plan also spans the records between the ranges, which have been written.
+  const find = (reason: Omission['reason']): SourceRange[] =>
+    intersectRanges(ranges, omittedRanges(plan, reason));
+  const [deleted, hidden] = [find('deleted'), joinRanges([...find('open-transaction'), ...unpreviewed])];
+  const hiddenEnds = new Map(hidden.map(({ partition, endOffset }) => [partition, endOffset]));
+  for (const { partition, endOffset } of spans) {
+    if (endOffset <= (hiddenEnds.get(partition) ?? plan.bounds.get(partition)?.endOffset ?? 0)) continue;
+    const message = `${reader.topic}-${partition} now ends before offset ${endOffset}, so it may have been truncated`;
+    throw new TopicDataError('conflict', 'SOURCE_CHANGED', `${message}; ${remedy}`);
+  }
+  const omissions = [
+    ...deleted.map(({ partition, startOffset, endOffset }) =>
+      deletedOffsets(partition, startOffset, endOffset),
+    ),
+    ...hidden.map(({ partition, startOffset, endOffset }) =>
+      unstableOffsets(partition, startOffset, endOffset),
+    ),
+  ];
+  const empty = wanted.filter(({ startOffset, endOffset }) => startOffset === endOffset);
+  return {
+    plan: { ...plan, omissions },
+    ranges,
+    spans: spansOf([...ranges, ...empty]),
+    unreadable: { deleted, hidden },
+  };
+}
+
+/** Returns one range for each partition. It may be empty. */
+async function findWanted(
+  reader: TopicReader,
+  query: ScanQuery & TimeRange,
+  position: ReplayPosition | null,
+): Promise<SourceRange[]> {
+  const blocked = await awaitStableEnds(reader, query.partition ?? []);
+  const plan = await planScan(reader, query);
+  throwIfFailed(plan.errors);
+  const readable = Array.from(plan.bounds, ([partition, { endOffset }]) => ({
+    partition,
+    startOffset: plan.cursor.positions.get(partition) as number,
+    endOffset,
+  }));
+  // A transaction that begins after the replay hides only records that the replay need not include.
+  const hidden = omittedRanges(plan, 'open-transaction').filter(({ partition }) =>
+    blocked.includes(partition),
+  );
+  // Such a replay wants everything since its last run, including what has been deleted in the meantime.
+  const { from, offset = '0', timestamp, last, since, until, endTimestamp } = query;
+  const isContinuous =
+    from !== 'end' && offset === '0' && (timestamp ?? last ?? since ?? until ?? endTimestamp) === undefined;
+  const earlier = isContinuous ? (position?.stored?.selected ?? []) : [];
+  return spansOf([...readable, ...omittedRanges(plan, 'deleted'), ...hidden, ...earlier]).filter(
+    ({ startOffset, endOffset }) => startOffset <= endOffset,
+  );
+}
+
+function omittedRanges({ omissions }: ReadPlan, wanted: Omission['reason']): SourceRange[] {
+  return omissions
+    .filter(({ reason }) => reason === wanted)
+    .map(({ partition, offset, count }) => ({ partition, startOffset: offset, endOffset: offset + count }));
+}
+
+/** A truncated log may have grown back, with other records at the same offsets. */
+export async function requireUntruncated(
+  reader: TopicReader,
+  ranges: readonly EpochRange[],
+  remedy: string,
+): Promise<void> {
+  const ends = spansOf(ranges).map(({ partition, epoch, endOffset }) => ({
+    partition,
+    epoch,
+    offset: endOffset,
+  }));
+  const results = await reader.validate(ends);
+  for (const { partition, offset } of ends) {
+    const result = results.get(partition);
+    if (result instanceof ClientError) throw result;
+    if (result === undefined || result.offset >= offset) continue;
+    const message = `${reader.topic}-${partition} was truncated to offset ${result.offset}; ${remedy}`;
+    throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
+  }
+}
+
+export function throwIfFailed(errors: ReadonlyMap<number, ClientError>): void {
+  const [error] = errors.values();
+  if (error !== undefined) throw error;
+}
