@@ -145,7 +145,8 @@ test('an unfinished replay keeps its relative time, and blocks a changed selecti
   });
   await (await startSlowly(file('a.csv', 500))).stop();
   await fixture.api.fails(/^409 UNFINISHED_REPLAY.*a\.csv/, 'POST /replays', file('a.csv', 501));
-  assert.equal((await preview(file('b.csv', 501))).records, 501);
+  await fixture.api.fails(/^409 UNFINISHED_REPLAY/, 'POST /replays', file('a-fixed.csv', 501));
+  assert.equal((await preview({ file: { name: 'b.csv', base64: btoa('value\n0\nb\nc') }, to })).records, 3);
   assert.ok((await preview(file('renamed.csv', 500))).writtenEarlier > 0);
 });
 
@@ -200,7 +201,9 @@ test('every run retries the records that could not be evaluated, until it is tol
   assert.deepEqual(await valuesIn('formats-copy'), ['{"n":0}', '{"n":1}', '{"n":3}', '{"n":5}', 'x', 'y']);
 
   await fixture.write('formats', [{ value: 'z' }]);
-  assert.equal((await run({ ...copy('json'), force: true })).outcome, 'incomplete');
+  // The first run reports it, so only the second gives it up.
+  for (let i = 0; i < 2; i++)
+    assert.equal((await run({ ...copy('json'), giveUp: true })).outcome, 'incomplete');
   assert.partialDeepStrictEqual(await run(copy('text')), { outcome: 'complete', written: 0 });
 
   await fixture.createTopic('formats-state', 1, { 'cleanup.policy': 'compact' });
@@ -268,7 +271,10 @@ test('skipped dead letters are sent by another replay, and then given up by the 
   const rescue = { deadLetters: { topic: 'rescued-dlq', filter: 'offset == 0' }, to: 'rescued' };
   await fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', rescue);
   await run({ ...rescue, again: true });
-  assert.partialDeepStrictEqual(await run({ ...request, force: true }), { written: 1, skipped: 1 });
+  assert.partialDeepStrictEqual(await run({ ...request, giveUp: true }), { written: 1, skipped: 1 });
+  const lost = textHeaders('__connect.errors.', { topic: 'no-such-topic', partition: 0 });
+  await fixture.write('rescued-dlq', [{ value: 'failed', headers: lost }]);
+  for (let i = 0; i < 2; i++) assert.equal((await run({ ...request, giveUp: true })).failed, 1);
   assert.partialDeepStrictEqual(await run(request), { outcome: 'complete', written: 0 });
   assert.deepEqual(await valuesIn('rescued'), ['skipped', 'later']);
 });

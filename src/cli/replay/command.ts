@@ -59,7 +59,7 @@ function recordCommand(): Command {
     .addOption(new Option('--tombstone', 'replace the value with null').conflicts('setValue'))
     .option('--set-header <name=value>', 'add or replace a header (repeatable)', collectValues)
     .option('--remove-header <name>', 'remove a header (repeatable)', collectValues)
-    .option('--force', 'write an edit that loses data of the original');
+    .option('--force', "write an edit that loses data, or a value without the destination's schema");
   return withDecodingOptions(command).action(resend);
 }
 
@@ -70,7 +70,7 @@ function copyCommand(): Command {
     .requiredOption('--to <topic>', 'destination topic')
     .option(
       '--force',
-      'never retry skipped records, and copy to a compacted topic although some records are left out',
+      "write values without the destination's schema, or leave records out of a compacted topic",
     );
   return withRangeOptions(command).action(copy);
 }
@@ -97,7 +97,7 @@ function deadLettersCommand(): Command {
     )
     .argument('<topic>', 'dead-letter topic')
     .option('--to <topic>', 'destination topic (default: the source of each record)')
-    .option('--force', 'never retry the dead letters that this run skips');
+    .option('--force', 'write values that do not use the schema of --to');
   return withRangeOptions(command).action(replayDeadLetters);
 }
 
@@ -112,6 +112,7 @@ function withRangeOptions(command: Command): Command {
 function withPositionOptions(command: Command): Command {
   return command
     .option('--again', 'write the records although an earlier replay has')
+    .option('--give-up', 'retry the records that earlier runs have skipped or failed for the last time')
     .option('--at-least-once', 'write without transactions, and neither read nor store a position');
 }
 

@@ -17,7 +17,7 @@ import type { DecodingFlags } from '../schemas/codec-options.ts';
 import { onDemandCodec } from '../schemas/on-demand-codec.ts';
 import { confirm, type Session, withSession } from '../session.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
-import { formatCheckpoint, formatPreview, formatReport, toSample } from './output.ts';
+import { formatCheckpoint, formatPreview, formatReport, type ReportContext, toSample } from './output.ts';
 
 export interface ReplayFlags extends DecodingFlags, ConfirmationFlags, Omit<ReplayChoices, 'cursor'> {
   readonly to?: string;
@@ -56,7 +56,7 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
         if (preview.records > 0 && !(await confirm(flags, `Write ${pluralize(preview.records, 'record')}`)))
           return;
       }
-      await runReplay(session, replay, stop, isFile);
+      await runReplay(session, replay, stop, { isFile, giveUp: flags.giveUp === true });
     } finally {
       await replay.close();
     }
@@ -67,7 +67,7 @@ async function runReplay(
   session: Session,
   replay: Replay,
   stop: AbortController,
-  isFile: boolean,
+  context: ReportContext,
 ): Promise<void> {
   let checkpoint: ReplayCheckpoint | null = null;
   const shutdown = new ShutdownSignal(() => {
@@ -80,7 +80,7 @@ async function runReplay(
       printProgress(event, 'written');
       continue;
     }
-    printReport(session, event, isFile);
+    printReport(session, event, context);
     if (event.outcome === 'canceled') await exitAfterOutput(shutdown.exitCode);
   }
 }
@@ -93,9 +93,9 @@ function printProgress({ records, fractionRead }: ReplayProgress, verb: string):
   showProgress(`${records} records ${verb} (${Math.floor(100 * fractionRead)} %)`);
 }
 
-function printReport(session: Session, report: ReplayReport, isFile: boolean): void {
+function printReport(session: Session, report: ReplayReport, context: ReportContext): void {
   const { outcome, error, failed, skipped } = report;
-  print(session, report, formatReport(report, isFile));
+  print(session, report, formatReport(report, context));
   if (error !== null) session.fail(new BrokerError(error.code, error.message));
   else if (failed + skipped > 0 || outcome === 'incomplete')
     session.fail(new BrokerError('REPLAY_INCOMPLETE', 'some records were not written'));

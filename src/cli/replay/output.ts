@@ -3,7 +3,7 @@ import { printable } from '../../base/printable.ts';
 import { formatBytes, pluralize } from '../../base/units.ts';
 import type { Part } from '../../topic-data/codec/formats.ts';
 import type { TopicCodec } from '../../topic-data/codec/topic-codec.ts';
-import { describeOmission } from '../../topic-data/scan/omissions.ts';
+import { describeOmission, isFailure } from '../../topic-data/scan/omissions.ts';
 import type { OutgoingRecord } from '../../topic-data/write/destination.ts';
 import type { ReplayPreview } from '../../topic-data/write/replay/preview.ts';
 import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
@@ -19,6 +19,11 @@ export interface Sample {
   readonly key: string | null;
   readonly value: string | null;
   readonly headerNames: readonly string[];
+}
+
+export interface ReportContext {
+  readonly isFile: boolean;
+  readonly giveUp: boolean;
 }
 
 export async function toSample(record: OutgoingRecord, codec: TopicCodec): Promise<Sample> {
@@ -49,7 +54,7 @@ export function formatPreview(preview: ReplayPreview<Sample>, isFile: boolean): 
   ]);
 }
 
-export function formatReport(report: ReplayReport, isFile: boolean): string[] {
+export function formatReport(report: ReplayReport, { isFile, giveUp }: ReportContext): string[] {
   const { outcome, written, failed, unknown, skipped, omitted, ranges, replayId } = report;
   const summary = [
     `${outcome === 'canceled' ? 'Canceled after writing' : 'Wrote'} ${pluralize(written, 'record')}${formatCounts({ failed, unknown, skipped })}.`,
@@ -57,6 +62,12 @@ export function formatReport(report: ReplayReport, isFile: boolean): string[] {
   if (unknown > 0)
     summary.push(
       `Unknown records may have been written${replayId === null ? ' and are not retried; check the destination' : '; the next run finds out'}.`,
+    );
+  if (replayId !== null && (failed + skipped > 0 || omitted.some(isFailure)))
+    summary.push(
+      giveUp
+        ? 'The records that earlier runs had left over will not be retried again.'
+        : 'Every run retries the records that were left out, until one has --give-up.',
     );
   if (replayId !== null && omitted.some(({ reason }) => reason === 'open-transaction'))
     summary.push('An open transaction hides the end of the source. Repeat the command once it has ended.');

@@ -61,7 +61,7 @@ export class WriteRefusal extends TopicDataError {
 
 const NO_TIMESTAMP = -1;
 /** A record up to this age is as good as new, so it is written even if the retention is unknown. */
-const MAX_UNCHECKED_AGE_MS = 60 * 60 * 1000;
+const MAX_UNCHECKED_AGE_MS = 10_000;
 /** As seconds, these are from 2001 on. As milliseconds, they are in 1970. */
 const EPOCH_SECONDS = { min: 1e9, max: Date.UTC(1971, 0) };
 /** The header of a batch, and one byte for each field of its only record. */

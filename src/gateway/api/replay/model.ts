@@ -108,10 +108,14 @@ export const ReplayRequest = z
       .boolean()
       .optional()
       .describe(
-        "Writes an edit that loses data, a file that does not use the destination's schema, or a copy to a " +
-          'compacted topic that would miss some records. Later runs do not retry what this one skips.',
+        "Writes an edit that loses data, a value that does not use the destination's schema, or a copy to a " +
+          'compacted topic that would miss some records',
       ),
     again: z.boolean().optional().describe('Writes the records although an earlier replay has'),
+    giveUp: z
+      .boolean()
+      .optional()
+      .describe('Retries the records that earlier runs have skipped or failed for the last time'),
     atLeastOnce: z
       .boolean()
       .optional()

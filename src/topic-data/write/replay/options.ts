@@ -6,11 +6,13 @@ export interface ReplayChoices extends WritePolicy {
   readonly cursor?: string | undefined;
   /** Writes the records although an earlier replay has. */
   readonly again?: boolean | undefined;
+  /** Retries what earlier runs have left over for the last time. */
+  readonly giveUp?: boolean | undefined;
   /** Writes without transactions, and neither reads nor stores a position. */
   readonly atLeastOnce?: boolean | undefined;
   /**
-   * Imports data that does not use the destination's schema, resends an edit that loses data, or copies to a
-   * compacted topic that would miss some of the records. Later runs do not retry what this one skips.
+   * Writes data that does not use the destination's schema, resends an edit that loses data, or copies to a
+   * compacted topic that would miss some of the records.
    */
   readonly force?: boolean | undefined;
 }

@@ -2,6 +2,7 @@
  * Which source offsets belong to which replay. A run claims its offsets before it writes, and may claim those
  * of another replay with the same route only if the user asks for it.
  */
+import { areSimilar } from './fingerprint.ts';
 import type { DescribedPosition } from './position-format.ts';
 import { intersectRanges, joinRanges, subtractRanges } from './ranges.ts';
 import type { ReplayPosition, ReplaySource, SourceRange, StoredPosition, TimeRange } from './source.ts';
@@ -43,12 +44,12 @@ export function findOverlap(
 
 /** Whether a replay may write a record of `other` again, given that their offsets overlap. */
 function mayRepeat({ scope, stored }: ReplayPosition, times: TimeRange, other: DescribedPosition): boolean {
-  const differ = (name: keyof typeof scope): boolean =>
+  const differ = (name: 'to' | 'filter' | 'fileName'): boolean =>
     scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];
   const precedes = (a: TimeRange, b: TimeRange): boolean =>
     Number(a.until ?? Infinity) <= Number(b.since ?? 0);
-  if (differ('to') || differ('fileName') || precedes(times, other.times) || precedes(other.times, times))
-    return false;
+  if (differ('to') || precedes(times, other.times) || precedes(other.times, times)) return false;
+  if (differ('fileName') && !areSimilar(scope.fingerprint, other.scope.fingerprint)) return false;
   // A changed filter or file probably continues an unfinished replay, but after a finished one it is new
   // work.
   if (stored === null && other.remaining.length > 0) return true;

@@ -69,7 +69,15 @@ export class Positions {
     const stored = ofGeneration(latest, generation);
     const isAgain = stored?.isAgain ?? isRepeated;
     const claimed = latest === null ? [] : claimsOf(latest);
-    return { identity, scope: { to, filter, fileName }, id, generation, isAgain, claimed, stored };
+    return {
+      identity,
+      scope: { to, filter, fileName, fingerprint: identity.fingerprint },
+      id,
+      generation,
+      isAgain,
+      claimed,
+      stored,
+    };
   }
 
   /**

@@ -15,6 +15,7 @@ import { encodeReplayCursor } from './cursor.ts';
 import type { Destinations } from './destinations.ts';
 import { MAX_FAILED_RANGES, MAX_SKIPPED_RANGES } from './limits.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
+import { leftoversOf } from './ownership.ts';
 import { PROGRESS_INTERVAL_MS, type ReplayProgress } from './preview.ts';
 import { ProblemList, type ReplayProblem } from './problems.ts';
 import { intersectRanges, rangeMatcher, subtractRanges } from './ranges.ts';
@@ -164,26 +165,34 @@ export class ReplayRun {
   }
 
   #skip(item: Extract<SourceItem, { skipReason: string }>): void {
-    const { source, choices } = this.#options;
     if (item.isOmitted !== true) this.#skipped.add(item, item.skipReason);
-    if (source.position !== null && choices.force !== true) this.#skippedRanges.add(item);
+    if (this.#options.source.position !== null) this.#skippedRanges.add(item);
   }
 
   /** After a stop, the window is left to the next run. */
   async #writeWindow(unread: readonly SourceRange[], hidden: readonly SourceRange[] = []): Promise<void> {
     const { writer, stopSignal, choices } = this.#options;
     if (stopSignal.aborted) return;
-    const skipped = intersectRanges([...this.#skippedRanges.ranges, ...hidden], this.#ranges);
+    const abandoned = this.#abandoned;
+    const retried = subtractRanges(this.#skippedRanges.ranges, abandoned);
+    const skipped = intersectRanges([...retried, ...hidden], this.#ranges);
     if (skipped.length > MAX_SKIPPED_RANGES)
       throw new TopicDataError(
         'unprocessable',
         'TOO_MANY_FAILURES',
         'Too many records were skipped to retry them later; fix the cause and repeat the replay, or use ' +
-          `${nameFlag(choices, 'force')} to leave them out for good`,
+          `${nameFlag(choices, 'giveUp')} to leave them out`,
       );
     this.#windowBytes = 0;
-    this.#writing = writer.write({ records: this.#window.splice(0), unread, skipped });
+    this.#writing = writer.write({ records: this.#window.splice(0), unread, skipped, abandoned });
     await this.#writing;
+  }
+
+  /** Records that are new in this run are not given up, because the user has not seen them yet. */
+  get #abandoned(): readonly SourceRange[] {
+    const { choices, source, writer } = this.#options;
+    if (choices.giveUp !== true) return [];
+    return writer.earlier === null ? (source.position?.claimed ?? []) : leftoversOf(writer.earlier);
   }
 
   /** Deleted offsets count as unread until the end, so that the run that reports also reports them. */

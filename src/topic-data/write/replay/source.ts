@@ -67,8 +67,9 @@ export interface ReplayIdentity {
   readonly selection: unknown;
   /** The part of `selection` that tests the contents of records, if any. */
   readonly filter?: unknown;
-  /** Files with different names are assumed to hold different records. */
+  /** Files with the same name or a similar fingerprint are versions of each other. */
   readonly fileName?: string;
+  readonly fingerprint?: readonly number[];
   /** Completes "a replay of". */
   readonly name: string;
   /** Describes `selection` to other users of the cluster. */
@@ -82,6 +83,7 @@ export interface ReplayScope {
   readonly to?: string | undefined;
   readonly filter?: string | undefined;
   readonly fileName?: string | undefined;
+  readonly fingerprint?: readonly number[] | undefined;
 }
 
 /** A replay's position when its source was opened. */

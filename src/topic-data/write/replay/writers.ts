@@ -32,6 +32,8 @@ export interface Window {
   readonly unread: readonly SourceRange[];
   /** See `StoredPosition`. */
   readonly skipped: readonly SourceRange[];
+  /** Records that fail in these ranges are not retried. */
+  readonly abandoned?: readonly SourceRange[];
 }
 
 interface Delivery {
@@ -146,7 +148,8 @@ export class TransactionalWriter extends Writer {
   async write(window: Window): Promise<void> {
     // Every attempt either ends the loop or leaves out at least one record.
     for (let { records } = window; ;) {
-      const remaining = joinRanges([...this.failed.listed, ...window.unread]);
+      const failed = subtractRanges(this.failed.listed, window.abandoned ?? []);
+      const remaining = joinRanges([...failed, ...window.unread]);
       const isUnchanged =
         window.unread.length === 0
           ? this.remaining.length === 0
