@@ -211,6 +211,16 @@ test('every export format imports with the original bytes', async () => {
   const schemaless = { file: { base64: btoa('value\n1') }, to: 'exported' };
   await fixture.api.fails(/^422 SCHEMA_MISMATCH: Line 2: .*force=true/, 'POST /replays', schemaless);
   assert.equal((await preview({ ...schemaless, force: true })).records, 1);
+  await createWith('schemaless', ['plain']);
+  const topic = 'schemaless';
+  for (const source of [{ range: { topic } }, { deadLetters: { topic } }]) {
+    const report = await run({ ...source, to: 'exported' });
+    assert.partialDeepStrictEqual(report, { written: 0, error: { code: 'SCHEMA_MISMATCH' } });
+  }
+  await fixture.api.fails(/^422 SCHEMA_MISMATCH/, 'POST /replays', {
+    record: { topic, partition: 0, offset: '0' },
+    to: 'exported',
+  });
 });
 
 test('an edit or import rejects an ambiguous decimal, and an edit warns if it changes other bytes', async () => {

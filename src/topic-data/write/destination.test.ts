@@ -43,6 +43,8 @@ test('a timestamp is kept only if retention would keep the record, unless the us
       code: 'TIMESTAMPS_REQUIRED',
       message: /--timestamps now/,
     });
+  assert.throws(() => place({ timestampMs: NOW_MS - 60_000 }, {}, {}), /DescribeConfigs/);
+  assert.equal(place({ timestampMs: NOW_MS - 1000 }, {}, {}).timestampMs, NOW_MS - 1000);
   for (const [name, value] of [
     ['retention.ms', '-1'],
     ['cleanup.policy', 'compact'],

@@ -7,7 +7,7 @@ import type { SecurityPorts } from '../../io/secrets.ts';
 import { describeTopic, TopicReader } from '../scan/topic-reader.ts';
 import { placeRecord } from './destination.ts';
 import { Destinations } from './replay/destinations.ts';
-import type { ReplayChoices } from './replay/options.ts';
+import { type ReplayChoices, schemaMismatch } from './replay/options.ts';
 import { Positions } from './replay/positions.ts';
 import {
   previewReplay,
@@ -39,7 +39,7 @@ export interface ReplayClients extends Pick<SourceContext, 'codecOf'> {
   /** Defaults to the brokers' setting. */
   readonly registryTopic?: string | undefined;
   /** Defaults to asking the registry of the topic's codec. */
-  readonly schemaCheckOf?: SourceContext['schemaCheckOf'];
+  readonly schemaCheckOf?: (topic: string) => ValueSchemaCheck;
   /** How long a read or a write is retried. */
   readonly timeoutMs: number;
   /** Stops reading. A run still completes the window that it is writing, and reports. */
@@ -114,6 +114,8 @@ export async function openReplay(
 
 function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayClients): SourceContext {
   const { ports, admin, timeoutMs, stopSignal: signal } = clients;
+  const { schemaCheckOf = (topic) => ValueSchemaCheck.of(clients.codecOf(topic)) } = clients;
+  const schemaChecks = new Map<string, ValueSchemaCheck>();
   return {
     options,
     ports,
@@ -133,7 +135,15 @@ function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayCli
         ports.clock.wallMs(),
       ),
     codecOf: (topic, formats) => clients.codecOf(topic, formats),
-    schemaCheckOf: clients.schemaCheckOf ?? ((topic) => ValueSchemaCheck.of(clients.codecOf(topic))),
+    async requireSchema(record, source) {
+      if (options.force === true) return;
+      const mismatch = await schemaChecks
+        .getOrInsertComputed(record.topic, schemaCheckOf)
+        .findMismatch([record]);
+      if (mismatch === null) return;
+      const where = source === undefined ? '' : `Partition ${source.partition}, offset ${source.offset}: `;
+      throw schemaMismatch(where + mismatch.reason, options);
+    },
     async openReader(topic) {
       const info = await describeTopic(cluster, topic, timeoutMs);
       return new TopicReader(cluster, info, {

@@ -1,4 +1,4 @@
-import type { WritePolicy } from '../destination.ts';
+import { type WritePolicy, WriteRefusal } from '../destination.ts';
 
 /** The choices that override a replay's defaults and refusals. */
 export interface ReplayChoices extends WritePolicy {
@@ -23,4 +23,11 @@ export type ReplayFlag = Exclude<keyof ReplayChoices, keyof WritePolicy | 'curso
 export function nameFlag({ optionStyle }: WritePolicy, flag: ReplayFlag): string {
   if (optionStyle === 'field') return `${flag}=true`;
   return `--${flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+export function schemaMismatch(problem: string, options: WritePolicy): WriteRefusal {
+  return new WriteRefusal(
+    'SCHEMA_MISMATCH',
+    `${problem}; use ${nameFlag(options, 'force')} to write it anyway`,
+  );
 }

@@ -6,7 +6,7 @@ import type { Destination, OutgoingRecord, WritePolicy } from '../destination.ts
 import type { Destinations } from '../replay/destinations.ts';
 import type { ReplayChoices } from '../replay/options.ts';
 import type { Positions } from '../replay/positions.ts';
-import type { ValueSchemaCheck } from '../value-schema.ts';
+import type { SourcePosition } from '../replay/source.ts';
 
 export interface SourceContext {
   readonly options: ReplayChoices;
@@ -22,5 +22,9 @@ export interface SourceContext {
   /** The reader sees only committed records. */
   openReader(topic: string): Promise<TopicReader>;
   codecOf(topic: string, options?: CodecOptions): TopicCodec;
-  schemaCheckOf(topic: string): ValueSchemaCheck;
+  /**
+   * Refuses a value without its topic's schema, unless the user has forced it.
+   * @throws WriteRefusal
+   */
+  requireSchema(record: OutgoingRecord, source?: SourcePosition): Promise<void>;
 }

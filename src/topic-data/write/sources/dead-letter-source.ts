@@ -30,7 +30,7 @@ export async function openDeadLetters(
 ): Promise<ReplaySource> {
   const reader = await context.openReader(replay.topic);
   const destination = replay.to === undefined ? null : await context.destinations.require(replay.to);
-  return await openRange(reader, context, {
+  const source = await openRange(reader, context, {
     selection: replay.selection,
     // The chosen destination may be the one that the headers name.
     route: ['dead-letters'],
@@ -41,6 +41,7 @@ export async function openDeadLetters(
       return (letter) => router.convert(letter);
     },
   });
+  return { ...source, mayRefuse: destination !== null && context.options.force !== true };
 }
 
 /** Where a dead letter returns to. */
@@ -74,6 +75,8 @@ export class DeadLetterRouter {
     const destination = await this.#context.destinations.find(topic);
     // Such a record fails instead of being skipped, so that resuming retries it.
     if (destination instanceof ClientError) return { record };
+    // A dead letter that returns to its source was there before, whatever its encoding.
+    if (this.#replay.to !== undefined) await this.#context.requireSchema(record, letter);
     return {
       record: this.#context.place(record, destination, { partitioning, timestamps: 'now' }),
       warnings,

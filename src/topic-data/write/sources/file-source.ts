@@ -4,17 +4,17 @@ import { frameOf } from '../../codec/framing.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { Pacer } from '../../pacer.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
-import { type Destination, type OutgoingRecord, WriteRefusal } from '../destination.ts';
+import { type Destination, WriteRefusal } from '../destination.ts';
 import { encodeRecord } from '../file/encode-record.ts';
 import { InvalidLineError } from '../file/invalid-line-error.ts';
 import { type InputRecord, RecordReader } from '../file/record-reader.ts';
 import { type FileRecord, type PartEncodings, PARTS } from '../file/record-template.ts';
 import { decodeReplayCursor } from '../replay/cursor.ts';
-import { nameFlag } from '../replay/options.ts';
+import { Fingerprint } from '../replay/fingerprint.ts';
+import { schemaMismatch } from '../replay/options.ts';
 import { unwrittenRanges } from '../replay/ownership.ts';
 import { rangeMatcher } from '../replay/ranges.ts';
 import type { ReplaySource, SourceItem, SourceRange } from '../replay/source.ts';
-import type { ValueSchemaCheck } from '../value-schema.ts';
 import type { SourceContext } from './context.ts';
 
 export interface FileImport {
@@ -29,24 +29,21 @@ export interface FileImport {
   readonly encodings: PartEncodings;
 }
 
-interface ImportDestination extends Destination {
-  readonly schemaCheck: ValueSchemaCheck;
-}
-
 /**
  * Validates the entire file.
  * @throws TopicDataError `INVALID_FILE` with the line and column
  */
 export async function openFile(file: FileImport, context: SourceContext): Promise<ReplaySource> {
   const codec = context.codecOf(file.to);
-  const destination = {
-    ...(await context.destinations.require(file.to)),
-    schemaCheck: context.schemaCheckOf(file.to),
-  };
+  const destination = await context.destinations.require(file.to);
   const newPass = (): FilePass => new FilePass(file, context, destination, codec);
   const validation = newPass();
   let lastLine = 0;
-  for await (const item of validation.items(null, null)) lastLine = item?.offset ?? lastLine;
+  const fingerprint = new Fingerprint(context.ports.compute);
+  for await (const item of validation.items(null, null)) {
+    lastLine = item?.offset ?? lastLine;
+    if (item !== null && 'record' in item) fingerprint.add(item.record);
+  }
   if (lastLine === 0) throw new TopicDataError('invalid', 'INVALID_FILE', 'The file contains no records');
   const id = `file-${validation.checksums.at(-1)?.toString(16)}`;
   const cursor = decodeReplayCursor(id, context.options.cursor);
@@ -54,6 +51,7 @@ export async function openFile(file: FileImport, context: SourceContext): Promis
     route: ['file', file.to, destination.topicId],
     selection: [id, validation.sizeBytes, lastLine],
     fileName: file.name,
+    fingerprint: fingerprint.values,
     name: `another version of ${file.name || 'the file'}`,
     followsSource: false,
   };
@@ -82,11 +80,11 @@ class FilePass {
   line = 0;
   readonly #file: FileImport;
   readonly #context: SourceContext;
-  readonly #destination: ImportDestination;
+  readonly #destination: Destination;
   readonly #codec: TopicCodec;
   readonly #reader: RecordReader;
 
-  constructor(file: FileImport, context: SourceContext, destination: ImportDestination, codec: TopicCodec) {
+  constructor(file: FileImport, context: SourceContext, destination: Destination, codec: TopicCodec) {
     this.#file = file;
     this.#context = context;
     this.#destination = destination;
@@ -161,19 +159,18 @@ class FilePass {
     const record = this.#context.place(encoded, this.#destination, {});
     const rejection = await this.#context.destinations.rejectionOf(record);
     if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
+    await this.#context.requireSchema(record);
     const { options } = this.#context;
-    const mismatch = options.force === true ? null : await this.#schemaMismatchOf(record, input);
-    if (mismatch === null) return { partition: 0, offset: this.line, record };
-    const message = `Line ${this.line}: ${mismatch}; use ${nameFlag(options, 'force')} to write it anyway`;
-    throw new TopicDataError('unprocessable', 'SCHEMA_MISMATCH', message);
-  }
-
-  async #schemaMismatchOf(record: OutgoingRecord, { encodings }: FileRecord): Promise<string | null> {
-    const mismatch = await this.#destination.schemaCheck.findMismatch([record]);
-    if (mismatch !== null) return mismatch.reason;
-    for (const part of PARTS)
-      if (this.#file.encodings[part]?.encoding === 'schema' && !encodings?.[part] && frameOf(record, part))
-        return `The ${part} is given as bytes, so it would keep a schema ID that may belong to another registry`;
-    return null;
+    for (const part of options.force === true ? [] : PARTS)
+      if (
+        this.#file.encodings[part]?.encoding === 'schema' &&
+        !input.encodings?.[part] &&
+        frameOf(record, part)
+      )
+        throw schemaMismatch(
+          `The ${part} is given as bytes, so it would keep a schema ID that may belong to another registry`,
+          options,
+        );
+    return { partition: 0, offset: this.line, record };
   }
 }

@@ -79,6 +79,7 @@ export async function openCopy(
   };
   const convert = async (stored: StoredRecord): Promise<Conversion> => {
     const record = context.place(toOutgoingRecord(stored, to), destination, defaults);
+    if (to !== topic) await context.requireSchema(record, stored);
     const rejection =
       needsEveryKey && record.key !== null ? await context.destinations.rejectionOf(record) : null;
     if (rejection !== null) onSkip(stored, rejection);
@@ -92,7 +93,7 @@ export async function openCopy(
     newConverter: () => convert,
     onSkip,
   });
-  return { ...source, mayRefuse: needsEveryKey || context.options.timestamps === undefined };
+  return { ...source, mayRefuse: context.options.force !== true || context.options.timestamps === undefined };
 }
 
 export async function openRange(

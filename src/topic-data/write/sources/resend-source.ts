@@ -64,6 +64,7 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
       ...(await checkEdits(original, resend, codec.withLogicalTypes(), context)),
     ],
   };
+  if ((resend.to ?? topic) !== topic || resend.value !== undefined) await context.requireSchema(item.record);
   const id = `topic-${reader.topicId}`;
   const ranges = decodeReplayCursor(id, context.options.cursor)?.ranges ?? [
     { partition, epoch, startOffset: offset, endOffset: offset + 1 },
