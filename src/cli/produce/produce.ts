@@ -222,6 +222,7 @@ function parseRecordTemplate(topic: string, flags: ProduceFlags): RecordTemplate
       })),
     ),
     emptyIsNull: flags.emptyIsNull ?? false,
+    policy: flags,
     parseLine: flags.parseLine,
   };
 }

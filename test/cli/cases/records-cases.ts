@@ -224,6 +224,8 @@ export const recordsCases: readonly CliCase[] = [
       );
       await cli.text(['produce', 'created-now', '--json', '--timestamps', 'now'], { input: old });
       assert.ok(Number(await cli.text(['consume', 'created-now', '-f', '%T'])) > Date.now() - 3_600_000);
+      const rounded = '{"value":"v","timestampMs":"1.79955E+12"}';
+      await cli.text(['produce', 'created-now', '--json', '--timestamps', 'now'], { input: rounded });
     },
   },
   {
