@@ -216,6 +216,6 @@ function describeExpiry(topic: string, retentionMs: number | null): string {
         'raise retention.ms,';
 }
 
-function nameOption({ optionStyle }: WritePolicy, name: string, value: string): string {
+export function nameOption({ optionStyle }: WritePolicy, name: string, value: string): string {
   return optionStyle === 'field' ? `${name}=${value}` : `--${name} ${value}`;
 }

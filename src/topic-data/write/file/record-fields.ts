@@ -9,6 +9,7 @@ import { PLAIN_FORMATS } from '../../codec/format-names.ts';
 import type { Part } from '../../codec/formats.ts';
 import { encodePlain } from '../../codec/plain.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
+import { nameOption } from '../destination.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import { type FileRecord, PARTS, type RecordTemplate } from './record-template.ts';
 
@@ -80,7 +81,7 @@ export function readTimestamp<T>({ policy }: RecordTemplate, read: () => T): T |
     return read();
   } catch (error) {
     if (!(error instanceof InvalidLineError) || policy === undefined) throw error;
-    const option = policy.optionStyle === 'field' ? 'timestamps=now' : '--timestamps now';
+    const option = nameOption(policy, 'timestamps', 'now');
     throw new InvalidLineError(`${error.message}, or use ${option} to write the current time`, error.at);
   }
 }
