@@ -280,6 +280,7 @@ export type LogEvent =
   | 'tls.reload_failed'
   | 'tls.reloaded'
   | 'topic.auto_creation_rejected'
+  | 'topic.awaiting_brokers'
   | 'topic.internal_creation_failed'
   | 'topic.internal_single_node_default'
   | 'topic.internal_under_replicated'

@@ -171,6 +171,10 @@ test('a finished replay blocks one that selects its records again, and is not re
   const file = { file: { base64: btoa('value\nseed') }, to: 'by-text' };
   await run(file);
   await fixture.api.fails(/^409 ALREADY_REPLAYED.*again=true/, 'POST /replays', file);
+  await fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', {
+    ...file,
+    file: { name: 'longer.csv', base64: btoa('value\nseed\nmore') },
+  });
   await run({ ...file, again: true });
   assert.deepEqual(await valuesIn('by-text'), ['0', '2', 'seed', 'seed']);
 });
@@ -261,17 +265,49 @@ test('hidden and deleted records are reported, also after a preview, a stop or a
   assert.deepEqual(await valuesIn('gaps-recent'), ['kept', 'hidden']);
 });
 
+test('a replay remembers all that it has written, and its cursor fits no other', async () => {
+  await createWith('moving', ['old']);
+  await fixture.createTopic('moving-copy', 1);
+  const copy = (range: object) => ({ range: { topic: 'moving', ...range }, to: 'moving-copy' });
+  const recent = (since: number) => copy({ since: String(since), sinceAgeMs: 1000 });
+  await run(recent(Date.now() - 60_000));
+  const middle = Date.now() + 1000;
+  await fixture.write('moving', [{ value: 'new', timestampMs: middle }]);
+  await run(recent(middle));
+  await run({ ...recent(middle), again: true });
+  assert.deepEqual(await valuesIn('moving-copy'), ['old', 'new', 'new']);
+  for (const range of [{ until: String(middle) }, { endOffset: '1' }])
+    await fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', copy(range));
+  const { cursor } = await preview({ ...copy({ offset: '1' }), again: true });
+  await fixture.api.fails(/^409 SOURCE_CHANGED/, 'POST /replays', { ...copy({}), cursor });
+});
+
+test('a partition that was empty in the preview has lost only what it received afterwards', async () => {
+  await fixture.createTopic('sparse', 2);
+  await fixture.createTopic('sparse-copy', 2);
+  const writeAndTrim = async (offset: number) => {
+    await fixture.write('sparse', [{ partition: 1, value: 'gone' }]);
+    await fixture.admin.deleteRecords([{ topic: 'sparse', partition: 1, offset }]);
+  };
+  await fixture.write('sparse', [{ partition: 0, value: 'a' }]);
+  await writeAndTrim(1);
+  const request = { range: { topic: 'sparse' }, to: 'sparse-copy' };
+  assert.equal((await resume(request, await preview(request))).outcome, 'complete');
+  await writeAndTrim(2);
+  assert.partialDeepStrictEqual((await run(request)).omitted, [{ partition: 1, offset: '1', count: 1 }]);
+});
+
 test('skipped dead letters are sent by another replay, and then given up by the first', async () => {
   for (const topic of ['rescued', 'rescued-dlq']) await fixture.createTopic(topic, 1);
   const headers = textHeaders('__connect.errors.', { topic: 'rescued', partition: 0 });
   const request = { deadLetters: { topic: 'rescued-dlq' } };
   await fixture.write('rescued-dlq', [{ value: 'skipped' }]);
   assert.equal((await run(request)).outcome, 'incomplete');
-  await fixture.write('rescued-dlq', [{ value: 'later', headers }]);
   const rescue = { deadLetters: { topic: 'rescued-dlq', filter: 'offset == 0' }, to: 'rescued' };
   await fixture.api.fails(/^409 OVERLAPPING_REPLAY/, 'POST /replays', rescue);
   await run({ ...rescue, again: true });
-  assert.partialDeepStrictEqual(await run({ ...request, giveUp: true }), { written: 1, skipped: 1 });
+  assert.partialDeepStrictEqual(await run({ ...request, giveUp: true }), { written: 0, skipped: 1 });
+  await fixture.write('rescued-dlq', [{ value: 'later', headers }]);
   const lost = textHeaders('__connect.errors.', { topic: 'no-such-topic', partition: 0 });
   await fixture.write('rescued-dlq', [{ value: 'failed', headers: lost }]);
   for (let i = 0; i < 2; i++) assert.equal((await run({ ...request, giveUp: true })).failed, 1);

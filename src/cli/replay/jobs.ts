@@ -4,6 +4,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import { parsePointInTime } from '../../base/time.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { inputSource } from '../../io/process/streams.ts';
+import { pickCodecOptions } from '../../topic-data/codec/formats.ts';
 import type { Header } from '../../topic-data/write/destination.ts';
 import type { Selection } from '../../topic-data/write/sources/range-source.ts';
 import { parseInteger, parseKeyValuePairs, UsageError } from '../command-options.ts';
@@ -109,6 +110,7 @@ async function* readFile(path: string): AsyncGenerator<Buffer, void, void> {
 function parseSelection(flags: RangeFlags): Selection {
   const { partition, offset, endOffset } = flags;
   return {
+    ...pickCodecOptions(flags),
     ...parseFilterQuery(flags, new NodeClock().wallMs()),
     sinceAgeMs: ageOf('--since', flags.since),
     untilAgeMs: ageOf('--until', flags.until),

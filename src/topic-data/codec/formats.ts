@@ -23,6 +23,22 @@ export interface CodecOptions {
   readonly valueMessage?: string | undefined;
 }
 
+/** Drops all other properties. */
+export function pickCodecOptions(options: CodecOptions): Required<CodecOptions> {
+  const { keyFormat, valueFormat, logicalTypes, schemaContext } = options;
+  const { keySubject, valueSubject, keyMessage, valueMessage } = options;
+  return {
+    keyFormat,
+    valueFormat,
+    logicalTypes,
+    schemaContext,
+    keySubject,
+    valueSubject,
+    keyMessage,
+    valueMessage,
+  };
+}
+
 /** Iterated more than once. */
 export type RecordHeaders = Iterable<{ readonly key: string | Buffer; readonly value: Buffer | null }>;
 

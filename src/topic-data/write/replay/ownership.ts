@@ -4,8 +4,16 @@
  */
 import { areSimilar } from './fingerprint.ts';
 import type { DescribedPosition } from './position-format.ts';
-import { intersectRanges, joinRanges, subtractRanges } from './ranges.ts';
-import type { ReplayPosition, ReplaySource, SourceRange, StoredPosition, TimeRange } from './source.ts';
+import { intersectRanges, joinRanges, spansOf, subtractRanges } from './ranges.ts';
+import type {
+  History,
+  ReplayPosition,
+  ReplaySource,
+  SourcePosition,
+  SourceRange,
+  StoredPosition,
+  TimeRange,
+} from './source.ts';
 
 /** What a later run would retry or continue with. */
 export function leftoversOf({ remaining, skipped }: StoredPosition): SourceRange[] {
@@ -35,21 +43,46 @@ export function findOverlap(
   others: readonly DescribedPosition[],
 ): DescribedPosition | undefined {
   const unclaimed = subtractRanges(ranges, position.claimed);
+  const precedes = (a: TimeRange, b: TimeRange): boolean =>
+    Number(a.until ?? Infinity) <= Number(b.since ?? 0);
+  const overlaps = (owned: History): boolean =>
+    !precedes(times, owned.times) &&
+    !precedes(owned.times, times) &&
+    intersectRanges(unclaimed, owned.spans).length > 0;
   return others.find(
     (other) =>
-      mayRepeat(position, times, other) &&
-      [other.writtenSpans, claimsOf(other)].some((owned) => intersectRanges(unclaimed, owned).length > 0),
+      mayRepeat(position, other) &&
+      [other.history, { spans: claimsOf(other), times: other.times }].some(overlaps),
   );
 }
 
-/** Whether a replay may write a record of `other` again, given that their offsets overlap. */
-function mayRepeat({ scope, stored }: ReplayPosition, times: TimeRange, other: DescribedPosition): boolean {
+/** @param written ascending within a partition */
+export function extendHistory(
+  history: History,
+  written: readonly SourcePosition[],
+  times: TimeRange,
+): History {
+  if (written.length === 0) return history;
+  const added = Array.from(
+    Map.groupBy(written, ({ partition }) => partition),
+    ([partition, members]) => ({
+      partition,
+      startOffset: (members[0] as SourcePosition).offset,
+      endOffset: (members.at(-1) as SourcePosition).offset + 1,
+    }),
+  );
+  // Only an age changes between runs, and it moves forward.
+  const { since } = history.spans.length === 0 ? times : history.times;
+  return { spans: spansOf([...history.spans, ...added]), times: { since, until: times.until } };
+}
+
+/** Whether a replay may write a record of `other` again, given that their offsets and times overlap. */
+function mayRepeat({ scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
   const differ = (name: 'to' | 'filter' | 'fileName'): boolean =>
     scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];
-  const precedes = (a: TimeRange, b: TimeRange): boolean =>
-    Number(a.until ?? Infinity) <= Number(b.since ?? 0);
-  if (differ('to') || precedes(times, other.times) || precedes(other.times, times)) return false;
-  if (differ('fileName') && !areSimilar(scope.fingerprint, other.scope.fingerprint)) return false;
+  if (differ('to')) return false;
+  if (areSimilar(scope.fingerprint, other.scope.fingerprint)) return true;
+  if (differ('fileName')) return false;
   // A changed filter or file probably continues an unfinished replay, but after a finished one it is new
   // work.
   if (stored === null && other.remaining.length > 0) return true;

@@ -2,7 +2,14 @@
  * A replay's position as the JSON value of a record. Everyone who may replay can read it, so it holds no
  * names and no filters.
  */
-import type { EpochRange, ReplayPosition, ReplayScope, SourceRange, StoredPosition } from './source.ts';
+import type {
+  EpochRange,
+  ReplayPosition,
+  ReplayScope,
+  SourceRange,
+  StoredPosition,
+  TimeRange,
+} from './source.ts';
 
 const VERSION = 1;
 
@@ -14,10 +21,10 @@ export interface DescribedPosition extends StoredPosition {
 /** A partition, and then the ends of its ranges, each as its distance from the one before. */
 type PackedRanges = readonly [partition: number, ...distances: number[]];
 
-interface Value extends Omit<DescribedPosition, 'selected' | 'writtenSpans' | 'remaining' | 'skipped'> {
+interface Value extends Omit<DescribedPosition, 'selected' | 'history' | 'remaining' | 'skipped'> {
   readonly version: number;
   readonly selected: readonly (readonly [partition: number, epoch: number, start: number, end: number])[];
-  readonly writtenSpans: readonly PackedRanges[];
+  readonly history: { readonly spans: readonly PackedRanges[]; readonly times: TimeRange };
   readonly remaining: readonly PackedRanges[];
   readonly skipped: readonly PackedRanges[];
 }
@@ -29,7 +36,7 @@ export function encodePosition({ identity, scope }: ReplayPosition, position: St
     conditions: identity.conditions,
     scope,
     selected: position.selected.map((each) => [each.partition, each.epoch, each.startOffset, each.endOffset]),
-    writtenSpans: pack(position.writtenSpans),
+    history: { ...position.history, spans: pack(position.history.spans) },
     remaining: pack(position.remaining),
     skipped: pack(position.skipped),
   } satisfies Value);
@@ -38,7 +45,7 @@ export function encodePosition({ identity, scope }: ReplayPosition, position: St
 /** Returns null if another program, or a later release, has written the value. */
 export function decodePosition(text: string): DescribedPosition | null {
   try {
-    const { version, selected, writtenSpans, remaining, skipped, ...rest } = JSON.parse(text) as Value;
+    const { version, selected, history, remaining, skipped, ...rest } = JSON.parse(text) as Value;
     if (version !== VERSION) return null;
     return {
       ...rest,
@@ -50,7 +57,7 @@ export function decodePosition(text: string): DescribedPosition | null {
           endOffset,
         }),
       ),
-      writtenSpans: unpack(writtenSpans),
+      history: { ...history, spans: unpack(history.spans) },
       remaining: unpack(remaining),
       skipped: unpack(skipped),
     };

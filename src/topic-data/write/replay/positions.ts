@@ -18,7 +18,7 @@ import { nameFlag, type ReplayChoices } from './options.ts';
 import { claimsOf, findOverlap, leftoversOf } from './ownership.ts';
 import { decodePosition, type DescribedPosition, encodePosition } from './position-format.ts';
 import { type PositionClients, PositionTopic, type PositionValues } from './position-topic.ts';
-import type { ReplayIdentity, ReplayPosition, ReplaySource, StoredPosition } from './source.ts';
+import type { History, ReplayIdentity, ReplayPosition, ReplaySource, StoredPosition } from './source.ts';
 
 const ID_PREFIX = 'odradek-replay-';
 const ROUTE_DIGITS = 12;
@@ -51,9 +51,16 @@ export class Positions {
     if (this.#options.atLeastOnce === true) return null;
     const prefix = `${ID_PREFIX}${this.#digest(identity.route, ROUTE_DIGITS)}-`;
     const id = prefix + this.#digest([identity.to, identity.selection], SELECTION_DIGITS);
-    const [to, filter, fileName] = [identity.to, identity.filter, identity.fileName].map((value) =>
-      value === undefined ? undefined : this.#digest(value, SELECTION_DIGITS),
-    );
+    if (cursor?.replay !== undefined && !id.endsWith(cursor.replay)) {
+      const message = 'The cursor belongs to a replay with another selection or destination';
+      throw new TopicDataError('conflict', 'SOURCE_CHANGED', message);
+    }
+    const [to, filter, fileName, decoding] = [
+      identity.to,
+      identity.filter,
+      identity.fileName,
+      identity.decoding,
+    ].map((value) => (value === undefined ? undefined : this.#digest(value, SELECTION_DIGITS)));
     const values = await this.#requireAccess(id)
       .then(() => this.#topic.read(prefix))
       .catch((error: unknown) => {
@@ -62,12 +69,10 @@ export class Positions {
     const latest = this.#decode(values, id);
     this.#others = othersOf(values, id);
     const isRepeated = this.#options.again === true;
-    // A run that found nothing may have decoded the records wrongly, and there is nothing to repeat.
-    const isEmpty = latest?.written === 0 && latest.remaining.length === 0;
-    const startsOver = isEmpty || (isRepeated && latest !== null && isFinished(latest));
+    const startsOver = isRepeated && latest !== null && isFinished(latest);
     const generation = cursor?.generation ?? (latest?.generation ?? 0) + Number(startsOver);
-    const stored = ofGeneration(latest, generation);
-    const isAgain = stored?.isAgain ?? isRepeated;
+    const stored = continuedBy({ generation, decoding }, latest);
+    const isAgain = isRepeated || stored?.isAgain === true;
     const claimed = latest === null ? [] : claimsOf(latest);
     return {
       identity,
@@ -75,6 +80,7 @@ export class Positions {
       id,
       generation,
       isAgain,
+      decoding,
       claimed,
       stored,
     };
@@ -109,15 +115,16 @@ export class Positions {
     source: ReplaySource,
     position: ReplayPosition,
     claim: StoredPosition,
-  ): Promise<StoredPosition | null> {
-    const { id, generation } = position;
+  ): Promise<{ readonly stored: StoredPosition | null; readonly history: History | undefined }> {
+    const { id } = position;
     await this.#topic.create();
     await producer.begin();
     // A former leader could report an outdated end offset, but it cannot acknowledge a record.
     const offset = await this.send(producer, position, claim);
     const values = await this.#topic.read(id.slice(0, -SELECTION_DIGITS), offset < 0 ? undefined : offset);
     if (this.#options.again !== true) this.#requireNoOverlap(position, source, othersOf(values, id));
-    return ofGeneration(this.#decode(values, id), generation);
+    const latest = this.#decode(values, id);
+    return { stored: continuedBy(position, latest), history: latest?.history };
   }
 
   /** Adds the position to the producer's open transaction, and returns its offset. */
@@ -237,7 +244,14 @@ function isFinished(stored: StoredPosition): boolean {
   return stored.isAgain ? leftoversOf(stored).length === 0 : stored.isRead;
 }
 
-function ofGeneration(latest: StoredPosition | null, generation: number): StoredPosition | null {
+/** Returns the position that a run continues from, or null if it starts over. */
+function continuedBy(
+  { generation, decoding }: Pick<ReplayPosition, 'generation' | 'decoding'>,
+  latest: StoredPosition | null,
+): StoredPosition | null {
   if (latest !== null && latest.generation > generation) throw replayChanged();
-  return latest?.generation === generation ? latest : null;
+  if (latest?.generation !== generation) return null;
+  // A filter that found nothing may have decoded the records wrongly, and there is nothing to repeat.
+  const isReevaluated = latest.written === 0 && latest.decoding !== decoding;
+  return isReevaluated ? { ...latest, remaining: [], skipped: latest.selected } : latest;
 }

@@ -90,7 +90,7 @@ export async function* previewReplay<Sample>(
     warnings: warnings.list(),
     problems: [...failed.listed, ...skipped.listed],
     omitted: pass.omitted(),
-    cursor: encodeReplayCursor(source, source.ranges),
+    cursor: encodeReplayCursor(source),
     replayId: source.position?.id ?? null,
   };
 }

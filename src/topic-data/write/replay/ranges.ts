@@ -1,6 +1,10 @@
 /** Set operations on source ranges. Every result is disjoint, sorted and free of empty ranges. */
 import type { SourcePosition, SourceRange } from './source.ts';
 
+export function isEmptyRange({ startOffset, endOffset }: SourceRange): boolean {
+  return startOffset === endOffset;
+}
+
 export function compareRanges(a: SourceRange, b: SourceRange): number {
   return a.partition - b.partition || a.startOffset - b.startOffset;
 }

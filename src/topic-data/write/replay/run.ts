@@ -190,9 +190,8 @@ export class ReplayRun {
 
   /** Records that are new in this run are not given up, because the user has not seen them yet. */
   get #abandoned(): readonly SourceRange[] {
-    const { choices, source, writer } = this.#options;
-    if (choices.giveUp !== true) return [];
-    return writer.earlier === null ? (source.position?.claimed ?? []) : leftoversOf(writer.earlier);
+    const { choices, writer } = this.#options;
+    return choices.giveUp === true && writer.earlier !== null ? leftoversOf(writer.earlier) : [];
   }
 
   /** Deleted offsets count as unread until the end, so that the run that reports also reports them. */

@@ -36,6 +36,13 @@ export type Conversion =
 
 export type SourceItem = SourcePosition & Conversion;
 
+/** Bounds all records that a replay has ever written, in any generation. */
+export interface History {
+  /** For each partition, the offsets from the first written record to the last. */
+  readonly spans: readonly SourceRange[];
+  readonly times: TimeRange;
+}
+
 /** What the committed transactions of a replay have done. */
 export interface StoredPosition {
   /** How often the user has asked to write the same records again. */
@@ -47,8 +54,9 @@ export interface StoredPosition {
   readonly times: TimeRange;
   /** For each partition, the offsets that the runs have selected. */
   readonly selected: readonly EpochRange[];
-  /** For each partition, the offsets from the first written record to the last. */
-  readonly writtenSpans: readonly SourceRange[];
+  readonly history: History;
+  /** A digest of `ReplayIdentity.decoding`. */
+  readonly decoding?: string | undefined;
   /** The failed and the unread part of `selected`. */
   readonly remaining: readonly SourceRange[];
   /** The part of `selected` with records that were skipped, not evaluated, or hidden by a transaction. */
@@ -67,6 +75,8 @@ export interface ReplayIdentity {
   readonly selection: unknown;
   /** The part of `selection` that tests the contents of records, if any. */
   readonly filter?: unknown;
+  /** How the filter decodes records. It is not part of the identity. */
+  readonly decoding?: unknown;
   /** Files with the same name or a similar fingerprint are versions of each other. */
   readonly fileName?: string;
   readonly fingerprint?: readonly number[];
@@ -94,6 +104,7 @@ export interface ReplayPosition {
   readonly id: string;
   readonly generation: number;
   readonly isAgain: boolean;
+  readonly decoding?: string | undefined;
   /** The offsets that earlier runs have claimed and not written. */
   readonly claimed: readonly SourceRange[];
   /** Null if this generation has not committed anything. */

@@ -4,11 +4,18 @@ import { ClientError, UnknownOutcomeError } from '../../../client/client-error.t
 import type { Producer } from '../../../client/producer/producer.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { OutgoingRecord } from '../destination.ts';
-import { leftoversOf, unwrittenRanges } from './ownership.ts';
+import { extendHistory, leftoversOf, unwrittenRanges } from './ownership.ts';
 import { type Positions, replayChanged } from './positions.ts';
 import { ProblemList } from './problems.ts';
 import { joinRanges, spansOf, subtractRanges } from './ranges.ts';
-import type { ReplayPosition, ReplaySource, SourcePosition, SourceRange, StoredPosition } from './source.ts';
+import type {
+  History,
+  ReplayPosition,
+  ReplaySource,
+  SourcePosition,
+  SourceRange,
+  StoredPosition,
+} from './source.ts';
 import { WrittenRanges } from './written-ranges.ts';
 
 /** After these errors, other records can still succeed. */
@@ -116,6 +123,7 @@ export class TransactionalWriter extends Writer {
   readonly #positions: Positions;
   /** The last position that this run has committed. */
   #committed: StoredPosition | null = null;
+  #history: History = { spans: [], times: {} };
 
   constructor(producer: Producer, source: ReplaySource, position: ReplayPosition, positions: Positions) {
     super(producer, source);
@@ -131,13 +139,15 @@ export class TransactionalWriter extends Writer {
     const claimOf = (remaining: readonly SourceRange[]): StoredPosition =>
       this.#positionAfter({ records: [], unread: remaining, skipped: [] }, remaining);
     try {
-      this.earlier = await this.#positions.takeOver(
+      const { stored, history } = await this.#positions.takeOver(
         this.producer,
         this.#source,
         this.#position,
         claimOf(ranges),
       );
-      this.remaining = this.#remainingAfter(this.earlier);
+      this.earlier = stored;
+      this.#history = history ?? this.#history;
+      this.remaining = this.#remainingAfter(stored);
       await this.#positions.send(this.producer, this.#position, claimOf(this.remaining));
     } catch (error) {
       await this.#fail(this.#positions.explain(error));
@@ -187,25 +197,18 @@ export class TransactionalWriter extends Writer {
   }
 
   #positionAfter({ records, unread, skipped }: Window, remaining: readonly SourceRange[]): StoredPosition {
-    const { generation, isAgain } = this.#position;
+    const { generation, isAgain, decoding } = this.#position;
     const { ranges, spans = ranges, epochs, times = {} } = this.#source;
-    const { written = 0, selected = [], writtenSpans = [] } = this.#committed ?? this.earlier ?? {};
+    const { written = 0, selected = [] } = this.#committed ?? this.earlier ?? {};
     const current = spans.map((range) => ({ ...range, epoch: epochs?.get(range.partition) ?? -1 }));
-    const added = Array.from(
-      Map.groupBy(records, ({ partition }) => partition),
-      ([partition, members]) => ({
-        partition,
-        startOffset: (members[0] as PendingRecord).offset,
-        endOffset: (members.at(-1) as PendingRecord).offset + 1,
-      }),
-    );
     return {
       generation,
       isAgain,
+      decoding,
       written: written + records.length,
       times,
       selected: spansOf([...selected, ...current]),
-      writtenSpans: spansOf([...writtenSpans, ...added]),
+      history: extendHistory(this.#history, records, times),
       remaining,
       skipped,
       isRead: unread.length === 0,
@@ -235,6 +238,7 @@ export class TransactionalWriter extends Writer {
       this.written.add(source.record.topic, partition, offset);
     this.remaining = position.remaining;
     this.#committed = position;
+    this.#history = position.history;
   }
 
   /** If the abort fails too, the next run or the transaction timeout completes it. */

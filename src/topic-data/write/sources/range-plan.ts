@@ -7,7 +7,7 @@ import type { TopicReader } from '../../scan/topic-reader.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { ReplayCursor } from '../replay/cursor.ts';
 import { unwrittenRanges } from '../replay/ownership.ts';
-import { intersectRanges, joinRanges, spansOf, subtractRanges } from '../replay/ranges.ts';
+import { intersectRanges, isEmptyRange, joinRanges, spansOf, subtractRanges } from '../replay/ranges.ts';
 import type { EpochRange, ReplayPosition, ReplaySource, SourceRange, TimeRange } from '../replay/source.ts';
 
 export interface Progress {
@@ -51,7 +51,7 @@ export async function planUnwritten(
       unstableOffsets(partition, startOffset, endOffset),
     ),
   ];
-  const empty = wanted.filter(({ startOffset, endOffset }) => startOffset === endOffset);
+  const empty = wanted.filter(isEmptyRange);
   return {
     plan: { ...plan, omissions },
     ranges,
@@ -82,7 +82,8 @@ async function findWanted(
   const { from, offset = '0', timestamp, last, since, until, endTimestamp } = query;
   const isContinuous =
     from !== 'end' && offset === '0' && (timestamp ?? last ?? since ?? until ?? endTimestamp) === undefined;
-  const earlier = isContinuous ? (position?.stored?.selected ?? []) : [];
+  const earlier =
+    isContinuous && position?.stored ? readable.map((range) => ({ ...range, startOffset: 0 })) : [];
   return spansOf([...readable, ...omittedRanges(plan, 'deleted'), ...hidden, ...earlier]).filter(
     ({ startOffset, endOffset }) => startOffset <= endOffset,
   );

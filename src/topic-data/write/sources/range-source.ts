@@ -1,5 +1,5 @@
 /** Reads a filtered range of a topic. Its end offsets are fixed, so a copy into the same topic ends. */
-import type { CodecOptions } from '../../codec/formats.ts';
+import { type CodecOptions, pickCodecOptions } from '../../codec/formats.ts';
 import { type FilterQuery, filterOf, type RecordFilter } from '../../filter/record-filter.ts';
 import type { Omission } from '../../scan/omissions.ts';
 import { RangeScan } from '../../scan/range-scan.ts';
@@ -183,6 +183,7 @@ function identityOf(reader: TopicReader, job: RangeJob): ReplayIdentity {
     to,
     selection: fixed,
     filter: hasFilter ? content : undefined,
+    decoding: hasFilter ? pickCodecOptions(selection) : undefined,
     name: reader.topic,
     conditions: [...conditions, ...(hasFilter ? ['filtered'] : [])].join(', ') || 'all records',
     followsSource,
