@@ -102,7 +102,8 @@ const SHARED_PROCESSES = [
   ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
   [
-    'test/gateway/{records,records-finding,records-paging,replay,replay-positions,schemas,topic-codec}.test.ts',
+    'test/gateway/{records,records-finding,records-paging,schemas,topic-codec}.test.ts',
+    'test/gateway/{replay,replay-positions,replay-sequences}.test.ts',
   ],
   [
     'test/gateway/{access-control,cluster,groups,http-guards,openapi,safety-checks,topics,transactions}.test.ts',
