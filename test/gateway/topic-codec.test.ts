@@ -211,7 +211,7 @@ test('an export and import keep unknown fields, invalid strings and the bytes of
     const exported = await exportOf('lossy', `format=${query}`);
     assert.match(exported, /"@unknown"/);
     const base64 = Buffer.from(exported).toString('base64');
-    await gateway.api('POST', '/replays', { file: { base64 }, to: 'imported' });
+    await gateway.api('POST', '/replays', { file: { base64 }, to: 'imported', again: true });
     assert.equal(await contentOf('imported'), original.repeat(i + 1), query);
   }
   const file = { base64: btoa(await exportOf('lossy', 'format=jsonl')), useLatestSchema: ['value'] };
