@@ -66,7 +66,7 @@ async function replayDeadLetters(fixture: ConsoleFixture, format: (typeof FORMAT
     await checkPage(`replay-preview-${format}`);
     await user.click(button(dialog, `Replay ${failed.length} records`));
   });
-  await dialog.getByText(`Wrote ${failed.length} records.`).waitFor();
+  await dialog.getByText(`Wrote ${failed.length} records, and left others out.`).waitFor();
   if (IS_FULL) await checkPage(`replay-report-${format}`);
   const replayed = await readAll(fixture, topic, `valueFormat=hex&timestamp=${startMs}`);
   assert.deepEqual(
