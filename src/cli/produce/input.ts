@@ -32,7 +32,7 @@ interface InputOptions {
   readonly template: RecordTemplate;
   /** Null unless an option selects a schema or a format. */
   readonly encoder: RecordEncoder | null;
-  /** Null with `--force`, or without a registry. */
+  /** Null with `--force`. */
   readonly schemaCheck: ValueSchemaCheck | null;
   readonly target: TargetTopic;
   readonly clock: Clock;

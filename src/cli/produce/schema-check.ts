@@ -1,4 +1,4 @@
-/** Chooses where `produce` and `replay import` look up the value schema of a topic. */
+/** Chooses where `produce` and `replay` look up the value schema of a topic. */
 import { ErrorCode } from '../../base/errors.ts';
 import { BROKER_TIMEOUT_MS } from '../../client/admin/best-effort-admin.ts';
 import { findRegistryTopic } from '../../client/admin/safety/registry-topic.ts';

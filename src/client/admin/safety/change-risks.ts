@@ -63,7 +63,10 @@ const INTERNAL_TOPICS: ReadonlyMap<string, InternalTopic> = new Map<string, Inte
   ],
 ]);
 
-/** Changes nothing. A check that cannot run, such as for lack of a permission, blocks with `CHECK_FAILED`. */
+/**
+ * Changes nothing. A check that cannot run, such as for lack of a permission, yields `CHECK_FAILED`. That
+ * blocks the change, unless the brokers enforce the rule themselves.
+ */
 export async function findRisks(admin: Admin, change: TopicChange, registryTopic?: string): Promise<Risk[]> {
   const isInternal = (topic: string): boolean => INTERNAL_TOPICS.has(topic);
   return [

@@ -188,13 +188,13 @@ export class ReplayRun {
     await this.#writing;
   }
 
-  /** Records that are new in this run are not given up, because the user has not seen them yet. */
+  /** The leftovers of earlier runs, including what they had not read. Newly selected records are kept. */
   get #abandoned(): readonly SourceRange[] {
     const { choices, writer } = this.#options;
     return choices.giveUp === true && writer.earlier !== null ? leftoversOf(writer.earlier) : [];
   }
 
-  /** Deleted offsets count as unread until the end, so that the run that reports also reports them. */
+  /** Offsets that were deleted before the run stay unread until it ends, so that a kill cannot hide them. */
   #unread(): SourceRange[] {
     const read = Array.from(this.#positions, ([partition, endOffset]) => ({
       partition,
