@@ -45,7 +45,8 @@ class ReadmeRunner {
   }
 
   get #environment(): Record<string, string | undefined> {
-    return userEnvironment({ PATH: this.#path.join(':') });
+    // The README starts its own registry on the default address, which other tests rule out.
+    return { ...userEnvironment({ PATH: this.#path.join(':') }), ODRADEK_SCHEMA_REGISTRY_URL: undefined };
   }
 
   prependToPath(directory: string): void {
