@@ -193,9 +193,7 @@ export class Broker {
     options.onDirectoriesOpened?.();
     context.storage.start(parts.directories);
     // Broker listeners do not need this, because they open once the node has caught up.
-    if (quorumTls(config).length > 0)
-      for (const warning of applyStoredTls(config, context.ports))
-        context.logger.warn(warning, { event: 'config.warning' });
+    if (quorumTls(config).length > 0) applyStoredTls(config, context.ports);
     this.#checkQuorumTls();
     parts.admin = await openAdminServer(context, parts, options.isOwnerReady);
     const threadPools = new ThreadPools(context.ports, context.dynamicConfigs);

@@ -27,6 +27,7 @@ import type { BoundListener } from '../server/request-server.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { ControllerConnections } from './controller-connections.ts';
+import { nodeTls } from '../security/tls/node-tls.ts';
 import { ControllerListeners } from './controller-listeners.ts';
 import { START_ABANDONED } from './startup/startup-abort.ts';
 import { ClusterCounts } from './metrics/cluster-counts.ts';
@@ -342,7 +343,8 @@ export class QuorumMember {
 
   #diagnoseNoLeader(): string {
     const { failures } = this.#peers;
-    if (failures.length > 0) return failures.join('; ');
+    const hint = nodeTls(this.#options.config).outdatedSettingsHint;
+    if (failures.length > 0) return [...failures, ...(hint === null ? [] : [hint])].join('; ');
     if (this.#replica?.quorum.voters.length === 0)
       return (
         'no voters are known: one controller must be formatted with --standalone, or all with ' +

@@ -67,7 +67,7 @@ export function predictStartup(
       ...node.listeners.broker.map((endpoint) => listenerTls(node, endpoint)),
       peerTls(node, interBrokerName ?? ''),
     ].filter((tls) => tls !== null);
-    if (endpoints.length > 0) warnings.push(...applyStoredTls(node, ports));
+    if (endpoints.length > 0) warnings.push(...predictStoredTls(node, ports));
     for (const tls of endpoints) collectProblems(() => loadTls(tls, tls.side === 'server'));
   }
   for (const listenerName of [config.controllerListenerNames[0], interBrokerName])
@@ -80,6 +80,17 @@ export function predictStartup(
   collectProblems(() => warnings.push(...checkDirectories(config, disk)));
   collectProblems(() => checkWorkerDirectories(disk, config));
   return { problems: [...problems], warnings };
+}
+
+/** Unreadable metadata yields only a warning, because a running node may have just deleted the file. */
+function predictStoredTls(config: BrokerConfig, ports: PredictionPorts): string[] {
+  try {
+    applyStoredTls(config, ports);
+    return [];
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return [`cannot check the dynamic TLS settings: ${error.message}`];
+  }
 }
 
 /**

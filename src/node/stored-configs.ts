@@ -1,4 +1,5 @@
 /** Reads the dynamic configs of a node, which may be running, without writing or locking anything. */
+import { BrokerError } from '../base/broker-error.ts';
 import { finishSteps } from '../base/steps.ts';
 import type { Compute } from '../io/compute.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
@@ -16,6 +17,7 @@ import { readSnapshot } from '../quorum/snapshots/snapshot-format.ts';
 import {
   compareSnapshotIds,
   parseSnapshotFileName,
+  type SnapshotId,
   snapshotFileName,
 } from '../quorum/snapshots/snapshot-store.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../records/batch.ts';
@@ -23,17 +25,45 @@ import { iterateRecords } from '../records/reader.ts';
 
 type RecordSink = (record: MetadataRecord, offset: number) => void;
 
+interface StoragePorts {
+  readonly disk: Disk;
+  readonly compute: Compute;
+}
+
 /**
- * Returns an image that has only the broker configs, from the latest snapshot and the log up to its first
- * invalid batch. It is empty if the node has never started.
- * @throws BrokerError, DiskError
+ * Returns an image that has only the broker configs. Like a startup, it loads the latest intact snapshot that
+ * the log continues from, and then the log up to its first invalid batch. The image is empty if the node has
+ * never started.
+ * @throws BrokerError, DiskError if a startup would fail too
  */
-export function readStoredConfigs(
-  { disk, compute }: { readonly disk: Disk; readonly compute: Compute },
-  metadataLogDir: string,
-): ConfigurationsImage {
+export function readStoredConfigs(ports: StoragePorts, metadataLogDir: string): ConfigurationsImage {
   const directory = `${metadataLogDir}/${METADATA_LOG_DIRECTORY}`;
-  const names = disk.exists(directory) ? disk.list(directory).map(({ name }) => name) : [];
+  const names = ports.disk.exists(directory) ? ports.disk.list(directory).map(({ name }) => name) : [];
+  const baseOffsets = names.flatMap((name) => offsetOfFileName(name, LOG_SUFFIX) ?? []).sort((a, b) => a - b);
+  const logStartOffset = baseOffsets[0] ?? 0;
+  const snapshots = names
+    .flatMap((name) => parseSnapshotFileName(name) ?? [])
+    .filter(({ endOffset }) => endOffset > 0 && endOffset >= logStartOffset)
+    .sort(compareSnapshotIds);
+  let corruption: BrokerError | null = null;
+  for (const snapshot of snapshots.toReversed()) {
+    try {
+      return replayFrom(ports, directory, snapshot, baseOffsets);
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.code !== 'METADATA_CORRUPT') throw error;
+      corruption ??= error;
+    }
+  }
+  if (corruption !== null && logStartOffset > 0) throw corruption;
+  return replayFrom(ports, directory, null, baseOffsets);
+}
+
+function replayFrom(
+  { disk, compute }: StoragePorts,
+  directory: string,
+  snapshot: SnapshotId | null,
+  baseOffsets: readonly number[],
+): ConfigurationsImage {
   const loader = new MetadataLoader();
   const replay: RecordSink = (record, offset) => {
     const isNeeded =
@@ -50,14 +80,9 @@ export function readStoredConfigs(
       file.close();
     }
   };
-  const snapshot = names
-    .flatMap((name) => parseSnapshotFileName(name) ?? [])
-    .sort(compareSnapshotIds)
-    .at(-1);
-  let nextOffset = snapshot?.endOffset ?? 0;
-  if (snapshot !== undefined && nextOffset > 0)
+  if (snapshot !== null)
     withFile(snapshotFileName(snapshot), (file) => replaySnapshotFile(file, compute, replay));
-  const baseOffsets = names.flatMap((name) => offsetOfFileName(name, LOG_SUFFIX) ?? []).sort((a, b) => a - b);
+  let nextOffset = snapshot?.endOffset ?? 0;
   for (const [i, baseOffset] of baseOffsets.entries()) {
     if (baseOffset > nextOffset) break;
     if ((baseOffsets[i + 1] ?? Infinity) <= nextOffset) continue;
@@ -92,6 +117,8 @@ function replaySegment(file: DiskFile, startOffset: number, compute: Compute, re
     view.moveTo(header, 0);
     if (view.sizeBytes < BATCH_HEADER_BYTES || position + view.sizeBytes > file.sizeBytes) break;
     if (view.endOffset <= nextOffset) continue;
+    // The CRC does not cover the base offset.
+    if (view.baseOffset > nextOffset) break;
     const batch = Buffer.alloc(view.sizeBytes);
     file.read(position, batch, 0, batch.length);
     if (!isCrcValid(compute, batch, 0, batch.length)) break;

@@ -18,18 +18,17 @@ export function quorumTls(config: BrokerConfig): (TlsServer | TlsClient)[] {
 }
 
 /**
- * Applies the dynamic configs in the node's metadata log to its TLS settings. An unreadable log yields only a
- * warning, because a running node may have just deleted a file, and startup can recover from a corrupt one.
+ * Applies the dynamic configs in the node's metadata log to its TLS settings.
+ * @throws BrokerError if they cannot be read
  */
 export function applyStoredTls(
   config: BrokerConfig,
   ports: { readonly disk: Disk; readonly compute: Compute },
-): string[] {
+): void {
   try {
     nodeTls(config).restore(readStoredConfigs(ports, config.metadataLogDir));
-    return [];
-  } catch (error) {
-    if (!(error instanceof BrokerError || error instanceof DiskError)) throw error;
-    return [`cannot read the stored dynamic TLS settings: ${error.message}`];
+  } catch (cause) {
+    if (!(cause instanceof DiskError)) throw cause;
+    throw new BrokerError('DISK_FAILED', `Cannot read the metadata log: ${cause.message}`, { cause });
   }
 }

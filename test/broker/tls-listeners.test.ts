@@ -18,7 +18,7 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { testCa, certificateFor } from '../harness/security/tls.ts';
+import { acceptsClient, testCa, certificateFor } from '../harness/security/tls.ts';
 import { eventually } from '../harness/wait.ts';
 import { IncrementalAlterConfigs } from './helpers/apis.ts';
 import { createRealEnv } from './helpers/test-env.ts';
@@ -84,17 +84,6 @@ async function runCheck(settings: Readonly<Record<string, string>>, expectedCode
   const flags = Object.entries(settings).map(([name, value]) => `--set=${name}=${value}`);
   const options = { timeoutMs: 60_000, expectCodes: [expectedCode] };
   return (await run(process.execPath, [ODRADEK_PROGRAM, 'start', '--check', ...flags], options)).stderr;
-}
-
-/** Whether the listener completes a handshake with this client. TLS 1.2 reports a rejection within it. */
-async function acceptsClient(port: number, { key, certificate: cert }: KeyPair): Promise<boolean> {
-  const socket = tls.connect({ host: HOST, port, ca: testCa.certificate, key, cert, maxVersion: 'TLSv1.2' });
-  return await once(socket, 'secureConnect')
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy());
 }
 
 test('an unusable keystore is rejected before the config is stored', async (t) => {

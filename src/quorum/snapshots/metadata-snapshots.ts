@@ -14,6 +14,7 @@ import type { PartitionLog } from '../../log/partition-log.ts';
 import { lowerForSnapshot } from '../flush-checkpoint.ts';
 import { awaitDisk, completeDisk } from '../../io/disk-steps.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { reachesSnapshot } from '../../raft/log-state.ts';
@@ -36,6 +37,8 @@ export interface SnapshotLimits {
   readonly retentionMs: number;
   /** `internal.metadata.delete.delay.millis`. */
   readonly deleteDelayMs: number;
+  /** The node whose dynamic TLS settings trigger a snapshot when they change. */
+  readonly nodeId: number;
 }
 
 export function snapshotLimits(config: BrokerConfig): SnapshotLimits {
@@ -45,6 +48,7 @@ export function snapshotLimits(config: BrokerConfig): SnapshotLimits {
     retentionBytes: config.get('metadata.max.retention.bytes'),
     retentionMs: config.get('metadata.max.retention.ms'),
     deleteDelayMs: config.get('internal.metadata.delete.delay.millis'),
+    nodeId: config.nodeId,
   };
 }
 
@@ -103,6 +107,7 @@ export class MetadataSnapshots {
   readonly #pendingUnlinks = new Map<TimerHandle, () => void>();
   #bytesSinceSnapshot = 0;
   #lastSnapshotMs: number;
+  #tlsConfigs = '';
   #isDue = false;
   #writing = false;
   #retryAtMs = 0;
@@ -253,8 +258,25 @@ export class MetadataSnapshots {
     const { clock } = this.#environment;
     if (this.#bytesSinceSnapshot >= maxBytesBetweenSnapshots) this.#isDue = true;
     if (maxIntervalMs > 0 && clock.monotonicMs() >= this.#lastSnapshotMs + maxIntervalMs) this.#isDue = true;
+    this.#checkTlsConfigs();
     if (this.#isDue) this.#maybeStartSnapshot();
     else if (maxIntervalMs > 0) this.#armTimer(this.#lastSnapshotMs + maxIntervalMs);
+  }
+
+  /**
+   * The node needs its dynamic TLS settings to reach the quorum, so it cannot fetch them again. A snapshot is
+   * their second copy, next to the log.
+   */
+  #checkTlsConfigs(): void {
+    const image = this.#getContent()?.image;
+    if (image === undefined) return;
+    const entries = image.configs.of(ConfigResourceType.BROKER, String(this.#limits.nodeId));
+    const tlsConfigs = [...entries]
+      .filter(([name]) => name.includes('ssl.'))
+      .sort()
+      .join();
+    if (tlsConfigs !== this.#tlsConfigs) this.#isDue = true;
+    this.#tlsConfigs = tlsConfigs;
   }
 
   /** Cancels all timers and aborts any snapshot being written. */

@@ -80,6 +80,18 @@ export class NodeTls implements MetadataPublisher {
     this.#hasCaughtUp = true;
   }
 
+  /** What to try if the quorum is unreachable, or null unless stored settings may be the cause. */
+  get outdatedSettingsHint(): string | null {
+    if (this.#hasCaughtUp || this.#config.get(ACCEPT_STATIC_TLS)) return null;
+    const listener = this.#config.controllerListenerNames[0] ?? '';
+    const effectiveConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
+    const read = (config: BrokerConfig) => clientSettings(config, this.#config, listener);
+    return isEqual(read(effectiveConfig), read(this.#config))
+      ? null
+      : "if this node's dynamic TLS settings have changed since its copy of the metadata was written, update " +
+          `its static ones and start it once with ${ACCEPT_STATIC_TLS}=true`;
+  }
+
   /** The number of failed handshakes on each TLS listener. */
   get failedHandshakes(): ReadonlyMap<string, number> {
     return this.#failedHandshakes;

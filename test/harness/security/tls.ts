@@ -1,4 +1,6 @@
 /** TLS for tests: a CA that is generated once per process, and settings that use its certificates. */
+import { once } from 'node:events';
+import tls from 'node:tls';
 import type { Network } from '../../../src/io/network.ts';
 import { type KeyPair, createCa, issueCertificate } from '../../../src/io/node/tls/certificate-generator.ts';
 import type {
@@ -73,4 +75,22 @@ export function overTls(network: Network, server: TlsServer, client: TlsClient):
   network.listen = (options) => listen({ tls: server, ...options });
   network.connect = (options) => connect({ tls: client, ...options });
   return network;
+}
+
+/** Whether the listener completes a handshake with this client. TLS 1.2 reports a rejection within it. */
+export async function acceptsClient(port: number, { key, certificate: cert }: KeyPair): Promise<boolean> {
+  const socket = tls.connect({
+    host: '127.0.0.1',
+    port,
+    ca: testCa.certificate,
+    key,
+    cert,
+    maxVersion: 'TLSv1.2',
+  });
+  return await once(socket, 'secureConnect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
