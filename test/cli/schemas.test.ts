@@ -186,11 +186,20 @@ test("a value is written only if its ID means the same schema to the topic's con
     [`import ${file('stg.jsonl', line)} --to parts`, named, /has schema 1 of context ".staging"/],
   ] as const)
     assert.match(await replay(job, url), reason);
-  const produce = `produce parts --schema-subject :.staging:stg-value -b ${own.bootstrapServers}`;
-  assert.match((await odradek(produce, '{"qty":1}', 2, named)).stderr, /has schema 1 of context ".staging"/);
+  await registry.request('PUT', '/config/short', { alias: ':.staging:stg-value' });
+  const produce = async (options: string, value: string, code = 2): Promise<string> =>
+    (await odradek(`produce ${options} -b ${own.bootstrapServers}`, value, code, named)).stderr;
+  const ofStaging = /has schema 1 of context ".staging", but .* "\."/;
+  assert.match(await produce('parts --schema-subject :.staging:stg-value', '{"qty":1}'), ofStaging);
+  assert.match(await produce('parts --schema-subject short', '{"qty":1}'), ofStaging);
+  // The topic has no schema 1, so its consumers get that of the default context.
+  assert.match(await produce('pay --schema-subject :.staging:stg-value', '{"qty":1}'), ofStaging);
+  assert.match(await produce('stg --schema-subject parts-value', '{"id":1}'), /"\.", but .* ".staging"/);
+  await produce('stg --schema-subject short', '{"qty":1}', 0);
+  await produce('pay --schema-subject parts-value', '{"id":1}', 0);
   await replay('record stg -p 0 -o 0 --to parts --schema-context twin', '', 0);
   const lengths = ['parts', 'pay', 'stg'].map(async (topic) => (await own.records(topic)).length);
-  assert.deepEqual(await Promise.all(lengths), [2, 1, 1]);
+  assert.deepEqual(await Promise.all(lengths), [2, 2, 2]);
 });
 
 test('the default registry is told apart from that of a cluster with the same ID', async (t) => {

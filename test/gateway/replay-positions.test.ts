@@ -321,8 +321,20 @@ test('a replay whose start has moved past new records neither drops nor writes t
     await resume(request, await preview({ ...request, catchUp: true }));
     assert.deepEqual(await valuesIn(request.to), ['first', 'between', 'recent']);
   }
-  const computed = { range: { topic: 'aging', since: String(nowMs) }, to: 'aging-by-age', catchUp: true };
-  await fixture.api.fails(/^409 NOTHING_TO_CATCH_UP/, 'POST /replays', computed);
+});
+
+test('a job that asks to catch up needs ages from its first run on', async () => {
+  for (const topic of ['job', 'job-copy']) await fixture.createTopic(topic, 2);
+  const request = (range: object) => ({ range: { topic: 'job', ...range }, to: 'job-copy', catchUp: true });
+  const since = String(Date.now() - 60_000);
+  for (const range of [{ since }, { since, sinceAgeMs: 60_000, until: String(Date.now() + 60_000) }])
+    await fixture.api.fails(/^409 NOTHING_TO_CATCH_UP/, 'POST /replays', request(range));
+  // Jobs for different partitions are unrelated.
+  for (const partition of [0, 1]) {
+    await fixture.write('job', [{ value: `to ${partition}`, partition }]);
+    await run(request({ since, sinceAgeMs: 60_000, partition: [partition] }));
+  }
+  assert.deepEqual((await valuesIn('job-copy')).sort(), ['to 0', 'to 1']);
 });
 
 test('a replay starts over after an interruption, and fails if its destination is replaced', async () => {

@@ -103,6 +103,23 @@ test("an ID is resolved in the context of the topic's subject", async () => {
   assert.equal(await show(codecOf('refunds'), { value: tagged(1, '2a') }), '{"refundCents":21}');
 });
 
+test('each value of a request is checked in the context of its own schema', async () => {
+  const own = {
+    value: { encoding: 'schema', subject: ':.staging:sensors-value', data: '{"temperature":1}' },
+  };
+  const foreign = { value: { encoding: 'schema', subject: 'refunds-value', data: '{"refundCents":1}' } };
+  for (const records of [
+    [own, foreign],
+    [foreign, own],
+  ]) {
+    const { status, body } = await gateway.api('POST', '/topics/sensors/records', { records });
+    assert.equal(status, 422);
+    assert.ok(
+      JSON.stringify(body).includes(`records[${records.indexOf(foreign)}].value: The value has schema 1`),
+    );
+  }
+});
+
 test('an ambiguous ID is an error until a context, a subject or a dead-letter header settles it', async () => {
   const value = tagged(1, '2a');
   assert.match(await show(codecOf('copy'), { value }), /^undecodable: .*ambiguous .* "\." and "\.staging"/);

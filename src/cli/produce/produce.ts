@@ -14,7 +14,6 @@ import { withSession } from '../session.ts';
 import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import { Input, InputError } from './input.ts';
 import { TransactionBatcher } from './transaction-batcher.ts';
-import { chosenContext } from '../../topic-data/codec/schema-choice.ts';
 import type { InputFormat } from '../../topic-data/write/file/record-reader.ts';
 import { type LineParser, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
 import { minBatchBytes, type WritePolicy } from '../../topic-data/write/destination.ts';
@@ -81,10 +80,8 @@ export async function produce(topic: string, flags: ProduceFlags): Promise<void>
     const template = encoder === null ? plainTemplate : { ...plainTemplate, encodings: encoder.encodings };
     const otherPartitioner = findOtherPartitioner(resolveConnectionProperties(flags).source?.properties);
     const target = await TargetTopic.describe(session, topic, { policy: flags, partition, otherPartitioner });
-    const schemaCheck = flags.force === true ? null : createSchemaCheck(session, topic, flags);
-    const { schemaContext, subject } = encoder?.encodings.value ?? {};
-    if (encoder?.valueSchemaId)
-      schemaCheck?.allow(encoder.valueSchemaId, chosenContext(schemaContext, subject));
+    const schemaCheck =
+      flags.force === true ? null : (encoder?.schemaCheck ?? createSchemaCheck(session, topic, flags));
     const { maxMessageBytes } = target.destination;
     const tracker = new DeliveryTracker(session, target, transactionDurationMs !== null);
     const { ports, clientOptions, timeoutMs } = session;

@@ -114,7 +114,7 @@ function withRangeOptions(command: Command): Command {
     .option('--end-offset <offset>', 'stop each partition before this offset')
     .option(
       '--catch-up',
-      'keep the time that --since meant in the first run, and continue even with records that another replay wrote',
+      'continue from the last run, even with records that are older than the --since age or that another replay wrote',
     );
   return withDecodingOptions(withFilterOptions(command));
 }

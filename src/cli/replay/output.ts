@@ -97,7 +97,7 @@ function formatEarlier({ writtenEarlier }: ReplayPreview<Sample>): string[] {
   if (writtenEarlier === 0) return [];
   return [
     `This replay has already written ${pluralize(writtenEarlier, 'record')}, which it leaves out.`,
-    '--again writes them a second time, unless it continues an unfinished run that had --again.',
+    'To write them a second time, use --again. If an --again run was interrupted, that only finishes it.',
   ];
 }
 

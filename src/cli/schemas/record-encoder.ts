@@ -3,6 +3,7 @@ import type { Part } from '../../topic-data/codec/formats.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
 import { encodeRecord } from '../../topic-data/write/file/encode-record.ts';
 import type { FileRecord, PartEncodings } from '../../topic-data/write/file/record-template.ts';
+import { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
 import type { SchemaChoices, SchemaFlags } from '../produce/schema-options.ts';
 import { encoderSpecOf } from './encoder-spec.ts';
 import { connectRegistry } from './registry-connection.ts';
@@ -10,8 +11,8 @@ import { topicCodecs } from './topic-codecs.ts';
 
 export interface RecordEncoder {
   readonly encodings: PartEncodings;
-  /** Null unless an option selects a schema for values. */
-  readonly valueSchemaId: number | null;
+  /** Uses the encoder's registry. Null unless an option selects a schema for values. */
+  readonly schemaCheck: ValueSchemaCheck | null;
   /** @throws InvalidLineError */
   encode(record: FileRecord): Promise<FileRecord>;
 }
@@ -34,7 +35,10 @@ export async function createRecordEncoder(
   const [key, value] = [await load('key'), await load('value')];
   return {
     encodings: { key, value },
-    valueSchemaId: value === undefined ? null : (await codec.encoder('value', value)).schemaId,
-    encode: (record) => encodeRecord(record, codec),
+    schemaCheck: choices.value === null ? null : ValueSchemaCheck.of(codec),
+    async encode(record) {
+      const encoded = await encodeRecord(record, codec);
+      return { ...encoded, isSchemaNamed: choices.value !== null && encoded.valueContext !== undefined };
+    },
   };
 }

@@ -21,6 +21,8 @@ export interface EncoderSpec {
 export interface Encoder {
   /** Null for a plain format. */
   readonly schemaId: number | null;
+  /** The context in which the schema has that ID. */
+  readonly schemaContext?: string;
   /**
    * @param headers the record's headers. If one of them names the schema, the data gets no schema ID.
    * @throws SchemaError `VALUE_INVALID`
@@ -39,6 +41,7 @@ type EncoderOptions = ValueOptions & { readonly part: Part };
 
 export class SchemaEncoder implements Encoder {
   readonly schemaId: number;
+  readonly schemaContext: string;
   readonly #candidate: Candidate;
   readonly #options: EncoderOptions;
 
@@ -51,6 +54,7 @@ export class SchemaEncoder implements Encoder {
 
   constructor(candidate: Candidate, options: EncoderOptions) {
     this.schemaId = candidate.id;
+    this.schemaContext = candidate.context;
     this.#candidate = candidate;
     this.#options = options;
   }

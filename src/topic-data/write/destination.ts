@@ -22,6 +22,10 @@ export interface OutgoingRecord {
   readonly headers: readonly Header[];
   /** If omitted, the time of the write. */
   readonly timestampMs?: number | undefined;
+  /** The context of the value's schema ID, which the bytes do not name. Known if we encoded the value. */
+  readonly valueContext?: string | undefined;
+  /** Whether the user has named the schema with which we encoded the value. It need not be the topic's. */
+  readonly isSchemaNamed?: boolean;
 }
 
 /** The user's choices. Without a choice, a record keeps its partition and timestamp if that is harmless. */

@@ -135,11 +135,11 @@ function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayCli
         ports.clock.wallMs(),
       ),
     codecOf: (topic, formats) => clients.codecOf(topic, formats),
-    requireSchema(record, origin, position) {
+    requireSchema(record, source, position) {
       if (options.force === true) return undefined;
       return schemaChecks
         .getOrInsertComputed(record.topic, schemaCheckOf)
-        .check(record, origin)
+        .check(record, source)
         ?.then((reason) => {
           if (reason === null) return;
           const where =

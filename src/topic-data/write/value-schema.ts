@@ -10,18 +10,21 @@ import {
 import { CONTEXT_WILDCARD, DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import type { RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
-import { chosenContext, isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
-import type { EncoderSpec } from '../codec/schema-encoder.ts';
+import { isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
 import type { Candidate } from '../codec/schema-index.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
 import type { OutgoingRecord } from './destination.ts';
 
-/** What tells the context of a value's schema ID, which the value does not name. */
-export interface ValueOrigin {
-  /** Where the record was read. */
-  readonly source?: { readonly topic: string; readonly headers: RecordHeaders } | undefined;
-  /** How the value was encoded, unless it has kept its bytes. */
-  readonly encoding?: EncoderSpec | undefined;
+/** Where a record was read. That tells the context of its value's schema ID, if it has kept its bytes. */
+export interface ValueSource {
+  readonly topic: string;
+  readonly headers: RecordHeaders;
+}
+
+/** A value's schema ID or GUID, with the evidence of what it means. */
+interface Value extends Pick<OutgoingRecord, 'valueContext' | 'isSchemaNamed'> {
+  readonly tag: SchemaTag | undefined;
+  readonly source: ValueSource | undefined;
 }
 
 interface ValueSubject {
@@ -31,8 +34,8 @@ interface ValueSubject {
 }
 
 /**
- * Accepts a value if the topic's consumers resolve its ID to one of the topic's schemas, and that is the
- * schema with which it was written. Looks up each accepted ID once.
+ * Accepts a value if the topic's consumers resolve its ID to the schema with which it was written, and that is
+ * one of the topic's or has been named by the user. Looks up each accepted ID once.
  */
 export class ValueSchemaCheck {
   readonly #topic: string;
@@ -40,8 +43,8 @@ export class ValueSchemaCheck {
   readonly #context: string | null;
   /** Undefined until the lookup succeeds. */
   #subject: ValueSubject | null | undefined;
-  /** With the context of each. */
-  readonly #allowed = new Map<SchemaTag, string>();
+  /** If so, a named schema needs no lookup, for which the user may lack the permission. */
+  #hasOneContext: boolean | undefined;
   /** Of accepted values only, so it is bounded by the number of the topic's schemas. */
   readonly #candidates = new Map<SchemaTag, readonly Candidate[]>();
 
@@ -62,27 +65,17 @@ export class ValueSchemaCheck {
   }
 
   /**
-   * Accepts a schema that the user has named for this write, unless the topic's consumers would resolve its
-   * ID in another context.
-   */
-  allow(schemaId: number, context: string | null): void {
-    this.#allowed.set(schemaId, context ?? this.#context ?? DEFAULT_CONTEXT);
-  }
-
-  /**
    * Returns null at once if earlier lookups show that the record is fine. Otherwise, the promise has the
    * reason to refuse it, which does not name the override, or null.
    */
-  check(record: OutgoingRecord, origin: ValueOrigin = {}): Promise<string | null> | null {
+  check(record: OutgoingRecord, source?: ValueSource): Promise<string | null> | null {
     const subject = this.#subject;
-    if (subject === null || record.value === null) return null;
+    const { valueContext, isSchemaNamed = false } = record;
+    if (subject === null || record.value === null || (isSchemaNamed && this.#hasOneContext)) return null;
     const tag = frameOf(record, 'value')?.tag;
-    if (tag === undefined) return this.#lookUp(tag, origin);
-    if (this.#allowed.get(tag) === DEFAULT_CONTEXT) return null;
-    const known = this.#candidates.get(tag);
-    return subject && known && this.#judge(subject, tag, known, origin) === null
-      ? null
-      : this.#lookUp(tag, origin);
+    const value = { tag, valueContext, isSchemaNamed, source };
+    const known = tag === undefined ? undefined : this.#candidates.get(tag);
+    return subject && known && this.#judge(subject, value, known) === null ? null : this.#lookUp(value);
   }
 
   /** Returns the first record to refuse, or null. */
@@ -97,14 +90,19 @@ export class ValueSchemaCheck {
     return null;
   }
 
-  async #lookUp(tag: SchemaTag | undefined, origin: ValueOrigin): Promise<string | null> {
+  async #lookUp(value: Value): Promise<string | null> {
     const topic = this.#topic;
+    const { tag } = value;
     try {
-      if (this.#subject && (await this.#findProblem(this.#subject, tag, origin)) === null) return null;
+      if (this.#subject && (await this.#findProblem(this.#subject, value)) === null) return null;
       // The schema may have been registered since an earlier snapshot.
       const registry = await this.#openRegistry();
+      if (registry !== null && value.isSchemaNamed === true) {
+        this.#hasOneContext ??= (await registry.contexts()).length === 1;
+        if (this.#hasOneContext) return null;
+      }
       this.#subject = registry && (await findValueSubject(registry, topic));
-      return this.#subject && (await this.#findProblem(this.#subject, tag, origin));
+      return this.#subject && (await this.#findProblem(this.#subject, value));
     } catch (error) {
       if (!(error instanceof RegistryError || error instanceof ClientError)) throw error;
       return tag === undefined
@@ -113,11 +111,8 @@ export class ValueSchemaCheck {
     }
   }
 
-  async #findProblem(
-    subject: ValueSubject,
-    tag: SchemaTag | undefined,
-    origin: ValueOrigin,
-  ): Promise<string | null> {
+  async #findProblem(subject: ValueSubject, value: Value): Promise<string | null> {
+    const { tag } = value;
     if (tag === undefined)
       return `${this.#topic} has a value schema, but the value is not encoded with one, so consumers may fail on it`;
     // The index loads the schema parsers, which `produce` otherwise does without.
@@ -125,32 +120,31 @@ export class ValueSchemaCheck {
     const preferred = typeof tag === 'string' ? splitSubject(subject.latest.subject).context : null;
     const found = await unlessNotFound(fetchCandidates(subject.registry, tag, preferred));
     const candidates = found?.candidates ?? [];
-    const problem = this.#judge(subject, tag, candidates, origin);
+    const problem = this.#judge(subject, value, candidates);
     if (problem === null) this.#candidates.set(tag, candidates);
     return problem;
   }
 
   #judge(
     { latest }: ValueSubject,
-    tag: SchemaTag,
+    { tag, valueContext, isSchemaNamed = false, source }: Value,
     candidates: readonly Candidate[],
-    { source, encoding }: ValueOrigin,
   ): string | null {
     const topic = this.#topic;
     const home = splitSubject(latest.subject);
-    // A registry answers a consumer from the first context in which the topic has the ID.
-    const resolved = candidates.find(
+    // A registry answers a consumer from the first context in which the topic has the ID, or else from the
+    // default one.
+    const own = candidates.find(
       ({ context, id, subjects }) =>
         (context === home.context && id === latest.id) ||
         subjects.some((name) => name === home.name || isSubjectOf(name, topic, 'value')),
     );
-    if (resolved === undefined && this.#allowed.has(tag)) return null;
-    if (resolved === undefined)
+    if (own === undefined && !isSchemaNamed)
       return `The value has schema ${tag}, which is not a version of ${home.name}, so consumers may fail on it`;
+    const resolved = own ?? candidates.find(({ context }) => context === DEFAULT_CONTEXT);
     // A GUID means the same in every context.
-    if (typeof tag === 'string') return null;
-    const chosen =
-      chosenContext(encoding?.schemaContext, encoding?.subject) ?? this.#allowed.get(tag) ?? this.#context;
+    if (resolved === undefined || typeof tag === 'string') return null;
+    const chosen = valueContext ?? this.#context;
     if (chosen === null && candidates.length === 1) return null;
     const likely =
       chosen === null && source !== undefined

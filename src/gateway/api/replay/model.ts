@@ -120,7 +120,7 @@ export const ReplayRequest = z
       .boolean()
       .optional()
       .describe(
-        'Keeps the start of the first run, and continues even with records that another replay has written',
+        'Continues from the last run, even with records that are older than `sinceAgeMs` or that another replay wrote',
       ),
     giveUp: z
       .boolean()

@@ -16,6 +16,7 @@ export async function encodeRecord(
   { encodings, ...record }: FileRecord,
   codec: TopicCodec,
 ): Promise<OutgoingRecord> {
+  let valueContext: string | undefined;
   const encode = async (part: Part): Promise<Buffer | null> => {
     const bytes = record[part];
     const spec = encodings?.[part];
@@ -23,6 +24,7 @@ export async function encodeRecord(
     let encoder: Encoder | undefined;
     try {
       encoder = await codec.encoder(part, spec, record.headers);
+      if (part === 'value') valueContext = encoder.schemaContext;
       return encoder.encode(decodeUtf8(bytes), record.headers);
     } catch (error) {
       if (!(error instanceof SchemaError || (error instanceof RegistryError && error.status === 404)))
@@ -31,5 +33,5 @@ export async function encodeRecord(
       throw new InvalidLineError(`has a ${part} that ${problem}: ${error.message}`, part);
     }
   };
-  return { ...record, key: await encode('key'), value: await encode('value') };
+  return { ...record, key: await encode('key'), value: await encode('value'), valueContext };
 }

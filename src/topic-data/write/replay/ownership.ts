@@ -19,6 +19,11 @@ export function leftoversOf({ remaining, skipped }: StoredPosition): SourceRange
   return joinRanges([...remaining, ...skipped]);
 }
 
+/** A command with `again` is safe to repeat while it has leftovers. Otherwise, `again` starts over. */
+export function continuesAgain(stored: StoredPosition): boolean {
+  return stored.isAgain && leftoversOf(stored).length > 0;
+}
+
 /** Returns the leftovers of earlier runs, and the part of `wanted` that follows what they selected. */
 export function unwrittenRanges(
   position: Pick<ReplayPosition, 'identity' | 'stored'> | null,
@@ -76,7 +81,7 @@ export function extendHistory(
 }
 
 /** Whether a replay may write a record of `other` again, given that their offsets and times overlap. */
-export function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
+function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
   if (identity.fingerprint !== undefined) return identity.fingerprint.overlaps(other.scope.fingerprint ?? []);
   const differ = (name: 'to' | 'filter'): boolean =>
     scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];

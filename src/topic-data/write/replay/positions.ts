@@ -15,7 +15,7 @@ import type { Secrets } from '../../../io/secrets.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { ReplayCursor } from './cursor.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
-import { claimsOf, findOverlap, leftoversOf, mayRepeat } from './ownership.ts';
+import { claimsOf, continuesAgain, findOverlap } from './ownership.ts';
 import { decodePosition, type DescribedPosition, encodePosition } from './position-format.ts';
 import { type PositionClients, PositionTopic, type PositionValues } from './position-topic.ts';
 import type { History, ReplayIdentity, ReplayPosition, ReplaySource, StoredPosition } from './source.ts';
@@ -97,9 +97,8 @@ export class Positions {
    */
   requireNoRepetition(source: ReplaySource): void {
     const { position, ranges } = source;
-    const { again, catchUp, cursor } = this.#options;
+    const { again, cursor } = this.#options;
     if (position === null || again === true) return;
-    if (catchUp === true) this.#requireSameStart(position, source);
     this.#requireNoOverlap(position, source, this.#others);
     const { identity, stored } = position;
     // Succeeding without a write would defeat a deliberate repetition, such as a rollback to an earlier file.
@@ -181,19 +180,6 @@ export class Positions {
         );
   }
 
-  /** A job that computes its start time for each run makes a new replay each time, which cannot catch up. */
-  #requireSameStart(position: ReplayPosition, { times }: ReplaySource): void {
-    if (position.stored !== null || times?.since === undefined) return;
-    const other = this.#others.find((each) => each.times.since !== undefined && mayRepeat(position, each));
-    if (other === undefined) return;
-    throw new TopicDataError(
-      'conflict',
-      'NOTHING_TO_CATCH_UP',
-      `Only the same selection continues the earlier replay (${other.conditions}), so a job needs an age ` +
-        `instead of a computed time; to start a new replay, run it once without ${nameFlag(this.#options, 'catchUp')}`,
-    );
-  }
-
   #requireNoOverlap(
     position: ReplayPosition,
     source: ReplaySource,
@@ -263,11 +249,6 @@ function othersOf({ committed, pending }: PositionValues, id: string): Described
   return [...committed, ...pending].flatMap(
     ([key, value]) => (key === id ? null : decodePosition(value)) ?? [],
   );
-}
-
-/** A command with `again` is safe to repeat while it has leftovers. Otherwise, `again` starts over. */
-function continuesAgain(stored: StoredPosition): boolean {
-  return stored.isAgain && leftoversOf(stored).length > 0;
 }
 
 /** Returns the position that a run continues from, or null if it starts over. */

@@ -7,7 +7,7 @@ import type { Destinations } from '../replay/destinations.ts';
 import type { ReplayChoices } from '../replay/options.ts';
 import type { Positions } from '../replay/positions.ts';
 import type { SourcePosition } from '../replay/source.ts';
-import type { ValueOrigin } from '../value-schema.ts';
+import type { ValueSource } from '../value-schema.ts';
 
 export interface SourceContext {
   readonly options: ReplayChoices;
@@ -30,7 +30,7 @@ export interface SourceContext {
    */
   requireSchema(
     record: OutgoingRecord,
-    origin: ValueOrigin,
+    source?: ValueSource,
     position?: SourcePosition,
   ): Promise<void> | undefined;
 }

@@ -78,7 +78,7 @@ export class DeadLetterRouter {
     // A dead letter that returns to its source was there before, whatever its encoding.
     if (this.#replay.to !== undefined) {
       const source = { topic: this.#replay.topic, headers: letter.headers };
-      await this.#context.requireSchema(record, { source }, letter);
+      await this.#context.requireSchema(record, source, letter);
     }
     return {
       record: this.#context.place(record, destination, { partitioning, timestamps: 'now' }),

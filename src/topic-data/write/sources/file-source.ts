@@ -161,7 +161,7 @@ class FilePass {
     const record = this.#context.place(encoded, this.#destination, {});
     const rejection = await this.#context.destinations.rejectionOf(record);
     if (rejection !== null) throw new InvalidLineError(`cannot be written. ${rejection}`);
-    const lookup = this.#context.requireSchema(record, { encoding: input.encodings?.value });
+    const lookup = this.#context.requireSchema(record);
     if (lookup !== undefined) await lookup;
     const { options } = this.#context;
     for (const part of options.force === true ? [] : PARTS)

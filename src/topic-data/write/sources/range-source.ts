@@ -8,7 +8,7 @@ import type { TopicReader } from '../../scan/topic-reader.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import { decodeReplayCursor } from '../replay/cursor.ts';
 import { nameFlag } from '../replay/options.ts';
-import { leftoversOf } from '../replay/ownership.ts';
+import { continuesAgain, leftoversOf } from '../replay/ownership.ts';
 import { intersectRanges, rangeMatcher } from '../replay/ranges.ts';
 import type {
   Conversion,
@@ -86,8 +86,7 @@ export async function openCopy(
   };
   const convert = async (stored: StoredRecord): Promise<Conversion> => {
     const record = context.place(toOutgoingRecord(stored, to), destination, defaults);
-    if (to !== topic)
-      await context.requireSchema(record, { source: { topic, headers: stored.headers } }, stored);
+    if (to !== topic) await context.requireSchema(record, { topic, headers: stored.headers }, stored);
     const rejection =
       needsEveryKey && record.key !== null ? await context.destinations.rejectionOf(record) : null;
     if (rejection !== null) onSkip(stored, rejection);
@@ -113,6 +112,8 @@ export async function openRange(
   // The cursor keeps the time range, because "the last hour" has moved by the time a replay resumes.
   const requested = { ...job, selection: { ...job.selection, ...cursor?.times } };
   const position = await context.positions.find(identityOf(reader, requested), cursor);
+  if (context.options.catchUp === true && context.options.again !== true && position?.stored === null)
+    requireAges(job.selection);
   try {
     return await openAt(reader, context, requested, { position, cursor });
   } catch (error) {
@@ -163,13 +164,32 @@ async function openAt(
   };
 }
 
+/**
+ * A job that computes its times makes a new replay at every run, so it would never catch up.
+ * @throws TopicDataError
+ */
+function requireAges({ since, sinceAgeMs, until, untilAgeMs }: Selection): void {
+  const isFixed = (time: unknown, ageMs: number | undefined): boolean =>
+    time !== undefined && ageMs === undefined;
+  if (!isFixed(since, sinceAgeMs) && !isFixed(until, untilAgeMs)) return;
+  throw new TopicDataError(
+    'conflict',
+    'NOTHING_TO_CATCH_UP',
+    'No earlier run has this time range, so there is nothing to catch up with. A job that computes its times ' +
+      'can miss records between its runs. Give it an age instead, or keep the same times and do not ask it to catch up',
+  );
+}
+
 /** Only the user knows whether the records between the last run and a moving start are wanted. */
 async function requireNoRecords(
   scan: RangeScan,
-  { isAgain }: ReplayPosition,
+  { isAgain, stored }: ReplayPosition,
   { options }: SourceContext,
 ): Promise<void> {
-  const restart = isAgain ? '' : `, or ${nameFlag(options, 'again')} to start over with the current range`;
+  const cannotRestart = isAgain || (stored !== null && continuesAgain(stored));
+  const restart = cannotRestart
+    ? ''
+    : `, or ${nameFlag(options, 'again')} to start over with the current range`;
   for await (const record of scan.records())
     if (record !== null)
       throw new TopicDataError(

@@ -51,24 +51,25 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
     route === null
       ? editedHeaders
       : [...(route.isOriginal ? original.headers : []), ...stripDeadLetterHeaders(editedHeaders)];
-  const edited = await applyEdits(original, headers, resend, codec);
+  const { edited, valueContext } = await applyEdits(original, headers, resend, codec);
   const unedited =
     route?.partitioning ?? (destination.partitionCount === reader.partitionCount ? 'keep' : 'key');
   const defaults = { partitioning: resend.key === undefined ? unedited : 'key', timestamps: 'now' } as const;
   const item = {
     partition,
     offset,
-    record: context.place(toOutgoingRecord(edited, destination.topic), destination, defaults),
+    record: context.place(
+      { ...toOutgoingRecord(edited, destination.topic), valueContext },
+      destination,
+      defaults,
+    ),
     warnings: [
       ...(route?.warnings ?? []),
       ...(await checkEdits(original, resend, codec.withLogicalTypes(), context)),
     ],
   };
   if ((resend.to ?? topic) !== topic || resend.value !== undefined)
-    await context.requireSchema(item.record, {
-      source: { topic, headers: stored.headers },
-      encoding: resend.value?.encoding,
-    });
+    await context.requireSchema(item.record, { topic, headers: stored.headers });
   const id = `topic-${reader.topicId}`;
   const ranges = decodeReplayCursor(id, context.options.cursor)?.ranges ?? [
     { partition, epoch, startOffset: offset, endOffset: offset + 1 },
@@ -102,20 +103,24 @@ async function applyEdits(
   headers: readonly Header[],
   resend: Resend,
   codec: TopicCodec,
-): Promise<StoredRecord> {
+): Promise<{ readonly edited: StoredRecord; readonly valueContext: string | undefined }> {
+  let valueContext: string | undefined;
   const apply = async (part: Part): Promise<Buffer | null> => {
     const edit = resend[part];
     if (edit === undefined) return original[part];
     if (edit === null) return null;
     try {
       const spec = edit.encoding ?? (await encodingOf(original, part, codec));
-      return (await codec.encoder(part, spec, headers)).encode(edit.text, headers);
+      const encoder = await codec.encoder(part, spec, headers);
+      if (part === 'value') valueContext = encoder.schemaContext;
+      return encoder.encode(edit.text, headers);
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
       throw new TopicDataError('unprocessable', error.code, `Cannot encode the ${part}: ${error.message}`);
     }
   };
-  return { ...original, key: await apply('key'), value: await apply('value'), headers };
+  const edited = { ...original, key: await apply('key'), value: await apply('value'), headers };
+  return { edited, valueContext };
 }
 
 async function encodingOf(original: StoredRecord, part: Part, codec: TopicCodec): Promise<EncoderSpec> {

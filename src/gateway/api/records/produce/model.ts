@@ -70,7 +70,7 @@ export const ProduceRequest = z.strictObject({
   force: z
     .boolean()
     .optional()
-    .describe('Allows a value that names no schema and may not use a version of an existing `TOPIC-value`'),
+    .describe('Writes a value even if consumers that use the subject `TOPIC-value` may misread it'),
 });
 export type ProduceRequest = z.infer<typeof ProduceRequest>;
 

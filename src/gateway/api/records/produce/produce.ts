@@ -54,9 +54,7 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
     encoded.push({ ...outgoing, ...placeRecord(outgoing, destination, policy, nowMs) });
     if (pacer.isDue) await pacer.pause();
   }
-  const schemaCheck = ValueSchemaCheck.of(codec);
-  for (const [id, context] of encoder.namedValueSchemas) schemaCheck.allow(id, context);
-  const mismatch = body.force === true ? null : await schemaCheck.findMismatch(encoded);
+  const mismatch = body.force === true ? null : await ValueSchemaCheck.of(codec).findMismatch(encoded);
   if (mismatch !== null)
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
@@ -108,13 +106,19 @@ async function encodeRecord(
     sizeBytes += (keyBytes?.length ?? 0) + (valueBytes?.length ?? 0);
     return { key: header.key, value: valueBytes };
   });
-  const key = await encoder.encode(record.key, `${path}.key`, 'key', headers);
-  const value = await encoder.encode(record.value, `${path}.value`, 'value', headers);
+  const { bytes: key } = await encoder.encode(record.key, `${path}.key`, 'key', headers);
+  const {
+    bytes: value,
+    context,
+    isNamed,
+  } = await encoder.encode(record.value, `${path}.value`, 'value', headers);
   sizeBytes += (key?.length ?? 0) + (value?.length ?? 0);
   return {
     topic: topic.name,
     key,
     value,
+    valueContext: context,
+    isSchemaNamed: isNamed,
     headers,
     sizeBytes,
     ...(partition === undefined ? {} : { partition }),
