@@ -89,7 +89,10 @@ test('internal topics follow the size of the cluster unless their replication fa
     assert.equal(chosen.partition('__transaction_state').replicas.length, 1, name);
     // Only a cluster whose other topics have one replica too is not told.
     const undersized = await chosen.wait(findUndersizedInternalTopics(chosen.admin));
-    assert.equal(undersized.length, name === 'default.replication.factor' ? 0 : 1);
+    assert.deepEqual(
+      undersized.map(({ needed, leftoverSetting }) => [needed, leftoverSetting]),
+      name === 'default.replication.factor' ? [] : [[3, name]],
+    );
   }
 });
 

@@ -142,7 +142,7 @@ function addReassignCommand(topics: Command): void {
     .option(
       '--internal',
       'increase the replication factor of internal topics to the value in the broker config, e.g. ' +
-        'offsets.topic.replication.factor',
+        'offsets.topic.replication.factor, or from 1 to default.replication.factor (at most 3)',
     )
     .option(
       '--from-file <file>',

@@ -218,8 +218,8 @@ async function buildPlan(
   };
   const plans =
     flags.internal === true
-      ? (await findUndersizedInternalTopics(session.admin)).map(({ partitions, configured }) =>
-          plan(partitions, configured),
+      ? (await findUndersizedInternalTopics(session.admin)).map(({ partitions, needed }) =>
+          plan(partitions, needed),
         )
       : [plan(await fetchAssignments(session.admin, selected), factor)];
   for (const warning of new Set(plans.flatMap(warningsOf))) session.note(warning);

@@ -378,11 +378,11 @@ async function checkInternalTopics(
   topics: readonly TopicInfo[],
 ): Promise<Finding[]> {
   const undersized = await findUndersizedInternalTopics(admin, topics);
-  return undersized.map(({ topic, replicas, configured, setting }) => ({
+  return undersized.map(({ topic, replicas, configured, setting, leftoverSetting }) => ({
     severity: 'warning',
     code: 'undersized_internal_topic',
     message: `${topic} has ${pluralize(replicas, 'replica')}, but ${setting} is ${configured}.`,
-    action: 'Run "odradek topics reassign --internal".',
+    action: `Run "odradek topics reassign --internal"${leftoverSetting === null ? '' : `, and remove ${leftoverSetting}=1 from the nodes' files`}.`,
     topics: [topic],
   }));
 }

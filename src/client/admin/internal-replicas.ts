@@ -27,6 +27,10 @@ export interface UndersizedInternalTopic {
   readonly configured: number;
   /** Name of the broker config that `configured` comes from. */
   readonly setting: string;
+  /** The number of replicas that it should have. */
+  readonly needed: number;
+  /** A broker config whose value of 1 is disregarded. New internal topics still get it. */
+  readonly leftoverSetting: string | null;
   /** The partitions that have too few replicas. */
   readonly partitions: readonly PartitionPlacement[];
 }
@@ -70,6 +74,8 @@ export async function findUndersizedInternalTopics(
       replicas,
       configured,
       setting,
+      needed,
+      leftoverSetting: setting === own ? null : own,
       partitions: undersized.map((info) => ({ topic, partition: info.partition, replicas: info.replicas })),
     });
   }
