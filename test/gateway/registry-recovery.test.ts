@@ -4,6 +4,11 @@ import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { Random } from '../../src/base/random.ts';
+import { readStoredSchemas } from '../../src/cli/produce/stored-subjects.ts';
+import { Cluster } from '../../src/client/cluster.ts';
+import { createPorts } from '../../src/io/node/ports.ts';
+import { describeTopic, TopicReader } from '../../src/topic-data/scan/topic-reader.ts';
 import { Broker } from '../../src/index.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { avroRecord, type RegistryApi, startTestRegistry } from '../harness/gateway/registry.ts';
@@ -18,12 +23,12 @@ const FORCED_COMPACTION = {
   'max.compaction.lag.ms': String(2 * TEN_YEARS_AGO.clockLagMs),
 };
 
-/** Lets a write lose against version 2 of `a`, compacts before any repair, and starts a new instance. */
-async function compactStaleWrite(
+/** Lets a write lose against version 2 of `a`, and stops all instances before any repairs that. */
+async function writeStale(
   t: TestContext,
   configs: Record<string, string>,
   write: (api: RegistryApi) => Promise<number>,
-): Promise<RegistryApi> {
+): Promise<Broker> {
   const broker = await Broker.start({
     settings: { ...QUICK_PRODUCER_EXPIRY, 'log.cleaner.max.compaction.lag.ms': '86400000' },
     topics: { _schemas: { configs: { 'cleanup.policy': 'compact', ...configs } } },
@@ -41,6 +46,13 @@ async function compactStaleWrite(
   overtakeNextWrite(t, slow.admin, win, preventRepair);
   assert.equal(await write(slow.api), 50001);
   await slow.close();
+  return broker;
+}
+
+/** Also compacts the topic, and starts a new instance. */
+async function compactStaleWrite(...args: Parameters<typeof writeStale>): Promise<RegistryApi> {
+  const [t] = args;
+  const broker = await writeStale(...args);
   await broker.compact('_schemas');
   return startTestRegistry(t, broker.bootstrapServers).api;
 }
@@ -48,6 +60,22 @@ async function compactStaleWrite(
 function registerLoser(api: RegistryApi): Promise<number> {
   return api.code('POST /subjects/a/versions', { schema: LOSER });
 }
+
+test('a client that reads the topic itself ignores a stale deletion', async (t) => {
+  const broker = await writeStale(t, {}, (api) => api.code('DELETE /subjects/a/versions/1'));
+  const ports = createPorts({ prefer: 'portable' });
+  const options = { bootstrap: [broker.bootstrapServers], clientId: 'reader' };
+  const cluster = new Cluster({ ...ports, random: new Random(1) }, options);
+  t.after(() => cluster.close());
+  const reader = new TopicReader(cluster, await describeTopic(cluster, '_schemas', 10_000), {
+    topic: '_schemas',
+    isolation: 'read_uncommitted',
+    retryMs: 10_000,
+    signal: t.signal,
+  });
+  const stored = await readStoredSchemas(reader, 'a');
+  assert.equal((await stored?.version('a', 1))?.schema, FIRST);
+});
 
 describe('compaction before a stale write is repaired', () => {
   test("keeps the winner, whatever its age and the cluster's compaction lags", async (t) => {

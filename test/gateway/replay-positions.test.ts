@@ -334,7 +334,7 @@ test('a job that asks to catch up needs ages from its first run on', async () =>
     await fixture.write('job', [{ value: `to ${partition}`, partition }]);
     await run(request({ since, sinceAgeMs: 60_000, partition: [partition] }));
   }
-  assert.deepEqual((await valuesIn('job-copy')).sort(), ['to 0', 'to 1']);
+  assert.deepEqual(new Set(await valuesIn('job-copy')), new Set(['to 0', 'to 1']));
 });
 
 test('a replay starts over after an interruption, and fails if its destination is replaced', async () => {

@@ -22,10 +22,12 @@ export async function readStoredSchemas(reader: TopicReader, subject: string): P
   const spellings = [`"${subject}"`, `:${subject}"`];
   if (!records.some(({ bytes }) => spellings.some((spelling) => bytes.includes(spelling)))) return null;
   const { RegistryState } = await import('../../gateway/registry/state/registry-state.ts');
+  const { expectedOffsetOf } = await import('../../gateway/registry/store/schemas-partition.ts');
   const state = new RegistryState();
   for (const record of records) {
-    const { key, value, timestampMs } = contentOf(record);
-    if (key !== null) state.replay({ key, value }, Number(timestampMs));
+    const { key, value, timestampMs, headers } = contentOf(record);
+    const isStale = expectedOffsetOf(record, headers) !== record.baseOffset;
+    if (key !== null && !isStale) state.replay({ key, value }, Number(timestampMs));
   }
   return readerOf(state);
 }

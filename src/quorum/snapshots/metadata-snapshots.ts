@@ -271,10 +271,8 @@ export class MetadataSnapshots {
     const image = this.#getContent()?.image;
     if (image === undefined) return;
     const entries = image.configs.of(ConfigResourceType.BROKER, String(this.#limits.nodeId));
-    const tlsConfigs = [...entries]
-      .filter(([name]) => name.includes('ssl.'))
-      .sort()
-      .join();
+    const names = [...entries.keys()].filter((name) => name.includes('ssl.')).sort();
+    const tlsConfigs = names.map((name) => `${name}=${entries.get(name)}`).join();
     if (tlsConfigs !== this.#tlsConfigs) this.#isDue = true;
     this.#tlsConfigs = tlsConfigs;
   }

@@ -6,6 +6,8 @@ import { RecordCursor } from '../../records/record-cursor.ts';
 export interface LogRecord {
   readonly partition: number;
   readonly offset: number;
+  /** Of the batch. */
+  readonly baseOffset: number;
   /** A bigint, because a producer may set any int64. */
   readonly timestampMs: bigint;
   readonly isLogAppendTime: boolean;
@@ -29,6 +31,7 @@ export function logRecordAt(partition: number, batch: BatchView, cursor: RecordC
   return {
     partition,
     offset: batch.baseOffset + cursor.offsetDelta,
+    baseOffset: batch.baseOffset,
     timestampMs: batch.isLogAppendTime
       ? field(BatchField.maxTimestamp)
       : BigInt.asIntN(64, field(BatchField.baseTimestamp) + delta),

@@ -34,8 +34,8 @@ interface ValueSubject {
 }
 
 /**
- * Accepts a value if the topic's consumers resolve its ID to the schema with which it was written, and that is
- * one of the topic's or has been named by the user. Looks up each accepted ID once.
+ * Accepts a value if the topic's consumers resolve its ID to the schema with which it was written, and that
+ * is one of the topic's or has been named by the user. Looks up each accepted ID once.
  */
 export class ValueSchemaCheck {
   readonly #topic: string;

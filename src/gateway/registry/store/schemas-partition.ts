@@ -155,13 +155,22 @@ export class SchemasPartition {
 
 function toFetchedBatch([batch, records]: [BatchView, RecordView[]]): FetchedBatch {
   const isOwn = batch.producerId === REGISTRY_PRODUCER_ID;
-  const header = records[0]?.headers.find(({ key }) => String(key) === EXPECTED_OFFSET_HEADER);
   return {
     baseOffset: batch.baseOffset,
-    // A batch from another producer may be a copy, whose offsets differ from the original's.
-    expectedOffset: isOwn && header?.value ? Number(header.value.toString()) : batch.baseOffset,
+    expectedOffset: expectedOffsetOf(batch, records[0]?.headers ?? []),
     leaderEpoch: batch.partitionLeaderEpoch,
     nextSequence: isOwn ? addToSequence(batch.lastSequence, 1) : null,
     records,
   };
+}
+
+/** @param headers of any record in the batch */
+export function expectedOffsetOf(
+  { producerId, baseOffset }: { readonly producerId: number | bigint; readonly baseOffset: number },
+  headers: Iterable<{ readonly key: string | Buffer; readonly value: Buffer | null }>,
+): number {
+  // A batch from another producer may be a copy, whose offsets differ from the original's.
+  if (Number(producerId) !== REGISTRY_PRODUCER_ID) return baseOffset;
+  const value = [...headers].find(({ key }) => String(key) === EXPECTED_OFFSET_HEADER)?.value;
+  return value ? Number(value.toString()) : baseOffset;
 }
