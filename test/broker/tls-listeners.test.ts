@@ -240,6 +240,22 @@ test('a broker refuses outdated dynamic TLS settings for the controllers, and ca
   await (await env.start({ ...member, 'odradek.accept.static.tls': 'true' })).close();
 });
 
+test('a CA is replaced in three steps, without a connection or a restart in between', async (t) => {
+  const { write, alter, port } = await openWithControllerTls(t);
+  const ca = createCa('next', 1);
+  const next = issueCertificate({ name: 'node', hosts: ['localhost', HOST], days: 1 }, ca);
+  for (const changes of [
+    { 'ssl.truststore.location': write('both.pem', testCa.certificate + ca.certificate) },
+    { 'ssl.keystore.location': write('next.pem', next.key + next.certificate) },
+    { 'ssl.truststore.location': write('only-next.pem', ca.certificate) },
+  ])
+    assert.partialDeepStrictEqual(await alter(changes, 'controller'), { errorCode: 0, errorMessage: null });
+  assert.deepEqual(
+    [await acceptsClient(port, next, ca), await acceptsClient(port, first, ca)],
+    [true, false],
+  );
+});
+
 test('a broker does not start with the text of an undefined variable as a password', async (t) => {
   const { env, settings, broker, write } = await open(t);
   await broker.close();

@@ -78,11 +78,15 @@ export function overTls(network: Network, server: TlsServer, client: TlsClient):
 }
 
 /** Whether the listener completes a handshake with this client. TLS 1.2 reports a rejection within it. */
-export async function acceptsClient(port: number, { key, certificate: cert }: KeyPair): Promise<boolean> {
+export async function acceptsClient(
+  port: number,
+  { key, certificate: cert }: KeyPair,
+  serverCa = testCa,
+): Promise<boolean> {
   const socket = tls.connect({
     host: '127.0.0.1',
     port,
-    ca: testCa.certificate,
+    ca: serverCa.certificate,
     key,
     cert,
     maxVersion: 'TLSv1.2',

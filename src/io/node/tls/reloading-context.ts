@@ -111,12 +111,14 @@ export class ReloadingContext<Settings extends TlsSettings> {
     }
   }
 
-  /** Returns the reason why a proposed reconfiguration must be rejected, or null. Changes nothing. */
+  /** Returns the reason why a proposed reconfiguration must be rejected, or null. Does not apply it. */
   #validate(settings: Settings, isInterNode: boolean): string | null {
     try {
+      // There may have been no connection since the last change.
+      const { current } = this;
       const next = load(settings, () => undefined);
-      checkIdentityChange(this.#loaded, next);
-      if (isInterNode) checkMutualTrust(this.#loaded, next);
+      checkIdentityChange(current, next);
+      if (isInterNode) checkMutualTrust(current, next);
       return null;
     } catch (error) {
       if (error instanceof BrokerError) return error.message;
