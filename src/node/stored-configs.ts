@@ -13,6 +13,7 @@ import { ConfigResourceType, type ConfigurationsImage } from '../metadata/config
 import { MetadataImage } from '../metadata/metadata-image.ts';
 import { MetadataLoader } from '../metadata/metadata-loader.ts';
 import { decodeRecord, type MetadataRecord } from '../metadata/metadata-record.ts';
+import { missingSnapshotError } from '../quorum/snapshots/metadata-snapshots.ts';
 import { readSnapshot } from '../quorum/snapshots/snapshot-format.ts';
 import {
   compareSnapshotIds,
@@ -54,7 +55,7 @@ export function readStoredConfigs(ports: StoragePorts, metadataLogDir: string): 
       corruption ??= error;
     }
   }
-  if (corruption !== null && logStartOffset > 0) throw corruption;
+  if (logStartOffset > 0) throw corruption ?? missingSnapshotError(directory, logStartOffset);
   return replayFrom(ports, directory, null, baseOffsets);
 }
 

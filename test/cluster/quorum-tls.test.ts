@@ -58,11 +58,10 @@ function start(id: number, overrides = {}): Promise<Broker> {
   });
 }
 
-/** Sets the truststore of node 3 through the active controller, and waits for a snapshot that has it. */
-async function setTruststore(nodes: Broker[], name: string): Promise<void> {
-  writeFileSync(pathOf(name), testCa.certificate);
-  const config = { name: 'listener.name.controller.ssl.truststore.location', value: pathOf(name) };
-  const configs = [{ ...config, configOperation: ConfigOperationType.SET }];
+/** Sets or deletes the truststore of node 3 through the active controller. */
+async function alterTruststore(nodes: Broker[], value: string | null): Promise<void> {
+  const configOperation = value === null ? ConfigOperationType.DELETE : ConfigOperationType.SET;
+  const configs = [{ name: 'listener.name.controller.ssl.truststore.location', value, configOperation }];
   const resources = [{ resourceType: ConfigResourceType.BROKER, resourceName: '3', configs }];
   const clients = await Promise.all(nodes.map((node) => env.connect(node, 'ADMIN')));
   const request = { resources, validateOnly: false };
@@ -71,6 +70,11 @@ async function setTruststore(nodes: Broker[], name: string): Promise<void> {
       ({ responses }) => responses[0]?.errorCode === 0,
     );
   await eventually('node 3 has registered with an active controller', isAccepted, POLLING);
+}
+
+async function setTruststore(nodes: Broker[], name: string): Promise<void> {
+  writeFileSync(pathOf(name), testCa.certificate);
+  await alterTruststore(nodes, pathOf(name));
   const isStored = () => filesOf('.checkpoint').some((path) => readFileSync(path).includes(name));
   await eventually(`a snapshot has ${name}`, isStored, POLLING);
 }
@@ -144,6 +148,19 @@ for (const [name, inject] of Object.entries(FAULTS)) {
     assert.equal(acceptsRemoved, false);
   });
 }
+
+test('a voter writes a snapshot when it learns that its dynamic truststore was deleted', async () => {
+  reset();
+  const nodes = await Promise.all([start(1), start(2)]);
+  try {
+    await alterTruststore(nodes, null);
+    nodes.push(await start(3));
+    const isStored = () => !readFileSync(latest('.checkpoint')).includes('current.pem');
+    await eventually('the latest snapshot has no truststore', isStored, POLLING);
+  } finally {
+    await stop(nodes);
+  }
+});
 
 test('a voter whose metadata log prevents startup reports that, and not its truststore', async () => {
   reset();

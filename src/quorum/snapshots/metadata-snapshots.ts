@@ -52,6 +52,22 @@ export function snapshotLimits(config: BrokerConfig): SnapshotLimits {
   };
 }
 
+export function missingSnapshotError(logPath: string, logStartOffset: number): BrokerError {
+  return new BrokerError(
+    'METADATA_UNREADABLE',
+    `${logPath} starts at offset ${logStartOffset} and no snapshot covers the earlier records: ` +
+      'restore the latest *.checkpoint file',
+  );
+}
+
+/** Equal settings give equal strings. */
+function describeTls(configs: Iterable<readonly [name: string, value: string | null]>): string {
+  return [...configs]
+    .flatMap(([name, value]) => (name.includes('ssl.') ? `${name}=${value}` : []))
+    .sort()
+    .join();
+}
+
 export interface LoadedSnapshot {
   readonly id: SnapshotId;
   readonly preamble: SnapshotPreamble;
@@ -107,6 +123,7 @@ export class MetadataSnapshots {
   readonly #pendingUnlinks = new Map<TimerHandle, () => void>();
   #bytesSinceSnapshot = 0;
   #lastSnapshotMs: number;
+  /** Those of the latest snapshot, or of the one that is due. */
   #tlsConfigs = '';
   #isDue = false;
   #writing = false;
@@ -182,14 +199,7 @@ export class MetadataSnapshots {
       this.#deleteCorrupt(corruptIds);
       return null;
     }
-    throw (
-      corruptionError ??
-      new BrokerError(
-        'METADATA_UNREADABLE',
-        `${this.#log.path} starts at offset ${logStartOffset} and no snapshot covers the earlier records: ` +
-          'restore the latest *.checkpoint file',
-      )
-    );
+    throw corruptionError ?? missingSnapshotError(this.#log.path, logStartOffset);
   }
 
   /**
@@ -202,12 +212,17 @@ export class MetadataSnapshots {
 
   *#read(id: SnapshotId, target: SnapshotTarget): Steps<SnapshotPreamble> {
     const reader = this.store.openReader(id);
+    const nodeName = String(this.#limits.nodeId);
+    const configs = new Map<string, string | null>();
+    const accept = (record: MetadataRecord, offset: number): void => {
+      const config = record.type === 'ConfigRecord' ? record.value : null;
+      if (config?.resourceType === ConfigResourceType.BROKER && config.resourceName === nodeName)
+        configs.set(config.name, config.value);
+      target.accept(record, offset);
+    };
     try {
-      const preamble = yield* readSnapshot(
-        this.#sourceOf(reader),
-        this.#environment.compute,
-        (record, offset) => target.accept(record, offset),
-      );
+      const preamble = yield* readSnapshot(this.#sourceOf(reader), this.#environment.compute, accept);
+      this.#tlsConfigs = describeTls(configs);
       this.#timestamps.set(snapshotFileName(id), preamble.lastContainedLogTimestampMs);
       return preamble;
     } finally {
@@ -270,9 +285,7 @@ export class MetadataSnapshots {
   #checkTlsConfigs(): void {
     const image = this.#getContent()?.image;
     if (image === undefined) return;
-    const entries = image.configs.of(ConfigResourceType.BROKER, String(this.#limits.nodeId));
-    const names = [...entries.keys()].filter((name) => name.includes('ssl.')).sort();
-    const tlsConfigs = names.map((name) => `${name}=${entries.get(name)}`).join();
+    const tlsConfigs = describeTls(image.configs.of(ConfigResourceType.BROKER, String(this.#limits.nodeId)));
     if (tlsConfigs !== this.#tlsConfigs) this.#isDue = true;
     this.#tlsConfigs = tlsConfigs;
   }
