@@ -323,18 +323,40 @@ test('a replay whose start has moved past new records neither drops nor writes t
   }
 });
 
-test('a job that asks to catch up needs ages from its first run on', async () => {
-  for (const topic of ['job', 'job-copy']) await fixture.createTopic(topic, 2);
-  const request = (range: object) => ({ range: { topic: 'job', ...range }, to: 'job-copy', catchUp: true });
-  const since = String(Date.now() - 60_000);
-  for (const range of [{ since }, { since, sinceAgeMs: 60_000, until: String(Date.now() + 60_000) }])
-    await fixture.api.fails(/^409 NOTHING_TO_CATCH_UP/, 'POST /replays', request(range));
-  // Jobs for different partitions are unrelated.
-  for (const partition of [0, 1]) {
-    await fixture.write('job', [{ value: `to ${partition}`, partition }]);
-    await run(request({ since, sinceAgeMs: 60_000, partition: [partition] }));
+test('a job that asks to catch up is refused if a changed start would leave a gap', async () => {
+  await fixture.createTopic('job', 2);
+  const nowMs = Date.now();
+  const write = (value: string, ageMs: number, partition: number) =>
+    fixture.write('job', [{ value, timestampMs: nowMs - ageMs, partition }]);
+  const since = (ageMs: number) => ({ since: String(nowMs - ageMs) });
+  const age = (ageMs: number) => ({ ...since(ageMs), sinceAgeMs: ageMs });
+  const request = (to: string, range: object) => ({ range: { topic: 'job', ...range }, to, catchUp: true });
+  const backfills = { 'job-all': {}, 'job-date': since(9000), 'job-age': age(9000) };
+  await write('first', 7000, 0);
+  for (const to of [...Object.keys(backfills), 'job-split']) await fixture.createTopic(to, 2);
+  for (const [to, range] of Object.entries(backfills)) await run(request(to, range));
+  await run(request('job-split', { ...age(9000), partition: [0] }));
+  await write('between', 5000, 1);
+  await write('recent', 1000, 1);
+  for (const [to, range] of Object.entries(backfills)) {
+    for (const changed of [since(2000), age(2000), age(10)])
+      await fixture.api.fails(
+        /^409 NOTHING_TO_CATCH_UP.* offset 0 of partition 1/,
+        'POST /replays',
+        request(to, changed),
+      );
+    await run(request(to, range));
+    assert.deepEqual(new Set(await valuesIn(to)), new Set(['first', 'between', 'recent']));
   }
-  assert.deepEqual(new Set(await valuesIn('job-copy')), new Set(['to 0', 'to 1']));
+  // Jobs for different partitions are unrelated.
+  await run(request('job-split', { ...age(2000), partition: [1] }));
+  assert.deepEqual(new Set(await valuesIn('job-split')), new Set(['first', 'recent']));
+  const withoutPosition = { ...request('job-age', age(9000)), atLeastOnce: true };
+  await fixture.api.fails(
+    /^400 INVALID_REQUEST: catchUp=true needs a position/,
+    'POST /replays',
+    withoutPosition,
+  );
 });
 
 test('a replay starts over after an interruption, and fails if its destination is replaced', async () => {

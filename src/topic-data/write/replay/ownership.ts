@@ -81,7 +81,7 @@ export function extendHistory(
 }
 
 /** Whether a replay may write a record of `other` again, given that their offsets and times overlap. */
-function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
+export function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
   if (identity.fingerprint !== undefined) return identity.fingerprint.overlaps(other.scope.fingerprint ?? []);
   const differ = (name: 'to' | 'filter'): boolean =>
     scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];

@@ -15,7 +15,7 @@ import type { Secrets } from '../../../io/secrets.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { ReplayCursor } from './cursor.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
-import { claimsOf, continuesAgain, findOverlap } from './ownership.ts';
+import { claimsOf, continuesAgain, findOverlap, mayRepeat } from './ownership.ts';
 import { decodePosition, type DescribedPosition, encodePosition } from './position-format.ts';
 import { type PositionClients, PositionTopic, type PositionValues } from './position-topic.ts';
 import type { History, ReplayIdentity, ReplayPosition, ReplaySource, StoredPosition } from './source.ts';
@@ -48,7 +48,12 @@ export class Positions {
 
   /** Returns null if the user has chosen to write without transactions. This changes and fences nothing. */
   async find(identity: ReplayIdentity, cursor: ReplayCursor | null): Promise<ReplayPosition | null> {
-    if (this.#options.atLeastOnce === true) return null;
+    const { atLeastOnce, catchUp } = this.#options;
+    if (atLeastOnce === true && catchUp === true) {
+      const message = `${nameFlag(this.#options, 'catchUp')} needs a position, which ${nameFlag(this.#options, 'atLeastOnce')} does not store`;
+      throw new TopicDataError('invalid', 'INVALID_REQUEST', message);
+    }
+    if (atLeastOnce === true) return null;
     const prefix = this.#prefixOf(identity.route);
     const id = prefix + this.#digest([identity.to, identity.selection], SELECTION_DIGITS);
     if (cursor?.replay !== undefined && !id.endsWith(cursor.replay)) {
@@ -80,6 +85,11 @@ export class Positions {
       claimed,
       stored,
     };
+  }
+
+  /** Returns the other replays whose work the one that `find` has returned may be meant to continue. */
+  predecessorsOf(position: ReplayPosition): DescribedPosition[] {
+    return this.#others.filter((other) => mayRepeat(position, other));
   }
 
   /** Returns the samples of the files that were imported on a route. */
