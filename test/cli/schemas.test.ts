@@ -161,6 +161,7 @@ test("a value is written only if its ID means the same schema to the topic's con
     [':.staging:stg-value', 'qty', 1],
     [':.staging:parts-value', 'n', 2],
     [':.twin:stg-value', 'id', 1],
+    [':.staging:other-value', 'other', 3],
   ] as const)
     assert.equal(
       await registry.register(subject, { schemaType: 'AVRO', schema: order(field), references: [] }),
@@ -195,11 +196,21 @@ test("a value is written only if its ID means the same schema to the topic's con
   // The topic has no schema 1, so its consumers get that of the default context.
   assert.match(await produce('pay --schema-subject :.staging:stg-value', '{"qty":1}'), ofStaging);
   assert.match(await produce('stg --schema-subject parts-value', '{"id":1}'), /"\.", but .* ".staging"/);
+  const unknown = await produce('pay --schema-subject :.staging:other-value', '{"other":1}');
+  assert.match(unknown, /schema 3, which is not a version of pay-value/);
+  const bytes = JSON.stringify({ valueBase64: valueOf(1).toString('base64') });
+  await produce('pay --json --schema-subject parts-value', bytes, 0);
+  const unregistered = `stg --schema-file ${file('stg.avsc', order('id'))}`;
+  assert.match(
+    await produce(unregistered, '{"id":1}'),
+    /stg-value is in context ".staging"; use --schema-context/,
+  );
+  assert.deepEqual(await registry.subjects({ subjectPrefix: ':.:stg' }), []);
   await produce('stg --schema-subject short', '{"qty":1}', 0);
   await produce('pay --schema-subject parts-value', '{"id":1}', 0);
   await replay('record stg -p 0 -o 0 --to parts --schema-context twin', '', 0);
   const lengths = ['parts', 'pay', 'stg'].map(async (topic) => (await own.records(topic)).length);
-  assert.deepEqual(await Promise.all(lengths), [2, 2, 2]);
+  assert.deepEqual(await Promise.all(lengths), [2, 3, 2]);
 });
 
 test('the default registry is told apart from that of a cluster with the same ID', async (t) => {

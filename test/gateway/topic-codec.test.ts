@@ -12,6 +12,7 @@ import { lossOf } from '../../src/topic-data/codec/round-trip.ts';
 import { SchemaEpoch } from '../../src/topic-data/codec/schema-epoch.ts';
 import { LOOKUP_TTL_MS, MAX_UNKNOWN_IDS } from '../../src/topic-data/codec/schema-index.ts';
 import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
+import { ValueSchemaCheck } from '../../src/topic-data/write/value-schema.ts';
 import { ManualClock } from '../broker/helpers/manual-clock.ts';
 import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
 import { TailClient, valuesOf } from '../harness/gateway/records.ts';
@@ -118,6 +119,24 @@ test('each value of a request is checked in the context of its own schema', asyn
       JSON.stringify(body).includes(`records[${records.indexOf(foreign)}].value: The value has schema 1`),
     );
   }
+});
+
+test("a registry that does not list its contexts still has a value's own one checked", async () => {
+  const unlisting = new RegistryClient((method, path, ...rest) =>
+    path === '/contexts'
+      ? Promise.reject(new RegistryError(403, 403, 'denied'))
+      : transport(method, path, ...rest),
+  );
+  const check = (topic: string) => {
+    const record = { topic, key: null, value: tagged(1, '02'), headers: [] };
+    return new ValueSchemaCheck(topic, async () => unlisting, null).check({
+      ...record,
+      valueContext: '.staging',
+      isSchemaNamed: true,
+    });
+  };
+  assert.match(String(await check('refunds')), /has schema 1 of context ".staging"/);
+  assert.equal(await check('sensors'), null);
 });
 
 test('an ambiguous ID is an error until a context, a subject or a dead-letter header settles it', async () => {

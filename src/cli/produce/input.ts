@@ -153,13 +153,13 @@ export class Input {
     beforeWriting: boolean,
     onRecords: RecordHandler,
   ): Promise<void> {
-    const { target, format } = this.#options;
+    const { target, format, encoder } = this.#options;
     const records: InputRecord[] = [];
     let invalidLine: InvalidLineError | null = null;
     try {
       for (const input of parsed)
         records.push(
-          input.record.encodings === undefined
+          input.record.encodings === undefined && encoder === null
             ? input
             : { ...input, record: await this.#encode(input.record) },
         );
@@ -181,7 +181,7 @@ export class Input {
   async #checkSchema(records: readonly InputRecord[], beforeWriting: boolean): Promise<void> {
     const mismatch = await this.#options.schemaCheck?.findMismatch(records.map(({ record }) => record));
     if (!mismatch) return;
-    const reason = `${mismatch.reason}; use --schema to encode it, or --force to write it anyway`;
+    const reason = `${mismatch.reason}; use --schema to encode it with the topic's schema, or --force to write it anyway`;
     throw unwritable(records[mismatch.index]?.lineNumber ?? null, reason, beforeWriting);
   }
 

@@ -1,5 +1,6 @@
 /** Encodes the input of `odradek produce` with registered schemas or plain formats. */
 import type { Part } from '../../topic-data/codec/formats.ts';
+import { frameOf } from '../../topic-data/codec/framing.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
 import { encodeRecord } from '../../topic-data/write/file/encode-record.ts';
 import type { FileRecord, PartEncodings } from '../../topic-data/write/file/record-template.ts';
@@ -33,12 +34,16 @@ export async function createRecordEncoder(
     return spec;
   };
   const [key, value] = [await load('key'), await load('value')];
+  const named = value?.encoding === 'schema' ? await codec.encoder('value', value) : null;
   return {
     encodings: { key, value },
-    schemaCheck: choices.value === null ? null : ValueSchemaCheck.of(codec),
+    schemaCheck: named === null ? null : ValueSchemaCheck.of(codec),
     async encode(record) {
       const encoded = await encodeRecord(record, codec);
-      return { ...encoded, isSchemaNamed: choices.value !== null && encoded.valueContext !== undefined };
+      if (named === null) return encoded;
+      // An export gives a value as bytes if JSON would lose some of it.
+      const isNamed = encoded.valueContext !== undefined || frameOf(encoded, 'value')?.tag === named.schemaId;
+      return isNamed ? { ...encoded, valueContext: named.schemaContext, isSchemaNamed: true } : encoded;
     },
   };
 }

@@ -1,13 +1,13 @@
 /** Finds the values that do not use a schema of their topic, on which its consumers would fail. */
 import { ClientError } from '../../client/client-error.ts';
 import {
+  findSubject,
   type RegisteredSchema,
   RegistryError,
   type SchemaReader,
   unlessNotFound,
-  unlessUnsupported,
 } from '../../schema/registry-client.ts';
-import { CONTEXT_WILDCARD, DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
+import { DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import type { RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
 import { isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
@@ -71,7 +71,8 @@ export class ValueSchemaCheck {
   check(record: OutgoingRecord, source?: ValueSource): Promise<string | null> | null {
     const subject = this.#subject;
     const { valueContext, isSchemaNamed = false } = record;
-    if (subject === null || record.value === null || (isSchemaNamed && this.#hasOneContext)) return null;
+    if (subject === null || record.value === null || (this.#hasOneContext && isNamedInDefault(record)))
+      return null;
     const tag = frameOf(record, 'value')?.tag;
     const value = { tag, valueContext, isSchemaNamed, source };
     const known = tag === undefined ? undefined : this.#candidates.get(tag);
@@ -97,7 +98,7 @@ export class ValueSchemaCheck {
       if (this.#subject && (await this.#findProblem(this.#subject, value)) === null) return null;
       // The schema may have been registered since an earlier snapshot.
       const registry = await this.#openRegistry();
-      if (registry !== null && value.isSchemaNamed === true) {
+      if (registry !== null && isNamedInDefault(value)) {
         this.#hasOneContext ??= (await registry.contexts()).length === 1;
         if (this.#hasOneContext) return null;
       }
@@ -112,14 +113,18 @@ export class ValueSchemaCheck {
   }
 
   async #findProblem(subject: ValueSubject, value: Value): Promise<string | null> {
-    const { tag } = value;
+    const { tag, valueContext } = value;
     if (tag === undefined)
       return `${this.#topic} has a value schema, but the value is not encoded with one, so consumers may fail on it`;
     // The index loads the schema parsers, which `produce` otherwise does without.
     const { fetchCandidates } = await import('../codec/schema-index.ts');
     const preferred = typeof tag === 'string' ? splitSubject(subject.latest.subject).context : null;
-    const found = await unlessNotFound(fetchCandidates(subject.registry, tag, preferred));
-    const candidates = found?.candidates ?? [];
+    const fetchIn = async (context: string | null): Promise<Candidate[]> =>
+      (await unlessNotFound(fetchCandidates(subject.registry, tag, context)))?.candidates ?? [];
+    const candidates = await fetchIn(preferred);
+    // Not every registry lists its contexts.
+    if (valueContext !== undefined && !candidates.some(({ context }) => context === valueContext))
+      candidates.push(...(await fetchIn(valueContext)));
     const problem = this.#judge(subject, value, candidates);
     if (problem === null) this.#candidates.set(tag, candidates);
     return problem;
@@ -139,11 +144,13 @@ export class ValueSchemaCheck {
         (context === home.context && id === latest.id) ||
         subjects.some((name) => name === home.name || isSubjectOf(name, topic, 'value')),
     );
-    if (own === undefined && !isSchemaNamed)
-      return `The value has schema ${tag}, which is not a version of ${home.name}, so consumers may fail on it`;
-    const resolved = own ?? candidates.find(({ context }) => context === DEFAULT_CONTEXT);
+    const inContext = (name: string) => candidates.find(({ context }) => context === name);
+    const resolved =
+      own ?? (isSchemaNamed ? (inContext(DEFAULT_CONTEXT) ?? inContext(home.context)) : undefined);
     // A GUID means the same in every context.
-    if (resolved === undefined || typeof tag === 'string') return null;
+    if (typeof tag === 'string' && (own !== undefined || isSchemaNamed)) return null;
+    if (resolved === undefined)
+      return `The value has schema ${tag}, which is not a version of ${home.name}, so consumers may fail on it`;
     const chosen = valueContext ?? this.#context;
     if (chosen === null && candidates.length === 1) return null;
     const likely =
@@ -161,16 +168,18 @@ export class ValueSchemaCheck {
   }
 }
 
+function isNamedInDefault({
+  isSchemaNamed,
+  valueContext,
+}: Pick<Value, 'isSchemaNamed' | 'valueContext'>): boolean {
+  return isSchemaNamed === true && valueContext === DEFAULT_CONTEXT;
+}
+
 function isSameSchema({ schema: a }: Candidate, { schema: b }: Candidate): boolean {
   return a === b || (!(a instanceof Error || b instanceof Error) && a.equals(b));
 }
 
-/** Looks for `TOPIC-value` in the default context, and then in the others. */
 async function findValueSubject(registry: SchemaReader, topic: string): Promise<ValueSubject | null> {
-  const name = `${topic}-value`;
-  const latest = await unlessNotFound(registry.version(name));
-  if (latest !== null) return { registry, latest };
-  const listed = await unlessUnsupported(registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name }));
-  const subject = listed?.find((each) => splitSubject(each).name === name);
-  return subject === undefined ? null : { registry, latest: await registry.version(subject) };
+  const latest = await findSubject(registry, `${topic}-value`);
+  return latest && { registry, latest };
 }

@@ -58,7 +58,7 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
   if (mismatch !== null)
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
-      `records[${mismatch.index}].value: ${mismatch.reason}; use the encoding "schema", or force=true in the body to write it anyway`,
+      `records[${mismatch.index}].value: ${mismatch.reason}; use the encoding "schema" with the topic's schema, or force=true in the body to write it anyway`,
     );
   const records = spreadKeylessRecords(encoded, topic, caller.ports.random);
 
