@@ -323,7 +323,7 @@ test('a replay whose start has moved past new records neither drops nor writes t
   }
 });
 
-test('a job that asks to catch up is refused if a changed start would leave a gap', async () => {
+test('a job that asks to catch up is refused once its options change', async () => {
   await fixture.createTopic('job', 2);
   const nowMs = Date.now();
   const write = (value: string, ageMs: number, partition: number) =>
@@ -339,12 +339,8 @@ test('a job that asks to catch up is refused if a changed start would leave a ga
   await write('between', 5000, 1);
   await write('recent', 1000, 1);
   for (const [to, range] of Object.entries(backfills)) {
-    for (const changed of [since(2000), age(2000), age(10)])
-      await fixture.api.fails(
-        /^409 NOTHING_TO_CATCH_UP.* offset 0 of partition 1/,
-        'POST /replays',
-        request(to, changed),
-      );
+    for (const changed of [since(2000), age(2000), { ...range, q: 'recent' }])
+      await fixture.api.fails(/^409 NOTHING_TO_CATCH_UP/, 'POST /replays', request(to, changed));
     await run(request(to, range));
     assert.deepEqual(new Set(await valuesIn(to)), new Set(['first', 'between', 'recent']));
   }

@@ -60,6 +60,19 @@ export function findOverlap(
   );
 }
 
+/** Returns a replay that reads one of the source's partitions into the same destination. */
+export function findPredecessor(
+  { scope }: ReplayPosition,
+  { spans = [] }: ReplaySource,
+  others: readonly DescribedPosition[],
+): DescribedPosition | undefined {
+  const partitions = new Set(spans.map(({ partition }) => partition));
+  return others.findLast(
+    (other) =>
+      other.scope.to === scope.to && other.selected.some(({ partition }) => partitions.has(partition)),
+  );
+}
+
 /** @param written ascending within a partition */
 export function extendHistory(
   history: History,
@@ -81,7 +94,7 @@ export function extendHistory(
 }
 
 /** Whether a replay may write a record of `other` again, given that their offsets and times overlap. */
-export function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
+function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
   if (identity.fingerprint !== undefined) return identity.fingerprint.overlaps(other.scope.fingerprint ?? []);
   const differ = (name: 'to' | 'filter'): boolean =>
     scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];

@@ -15,7 +15,7 @@ import type { Secrets } from '../../../io/secrets.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
 import type { ReplayCursor } from './cursor.ts';
 import { nameFlag, type ReplayChoices } from './options.ts';
-import { claimsOf, continuesAgain, findOverlap, mayRepeat } from './ownership.ts';
+import { claimsOf, continuesAgain, findOverlap, findPredecessor } from './ownership.ts';
 import { decodePosition, type DescribedPosition, encodePosition } from './position-format.ts';
 import { type PositionClients, PositionTopic, type PositionValues } from './position-topic.ts';
 import type { History, ReplayIdentity, ReplayPosition, ReplaySource, StoredPosition } from './source.ts';
@@ -87,11 +87,6 @@ export class Positions {
     };
   }
 
-  /** Returns the other replays whose work the one that `find` has returned may be meant to continue. */
-  predecessorsOf(position: ReplayPosition): DescribedPosition[] {
-    return this.#others.filter((other) => mayRepeat(position, other));
-  }
-
   /** Returns the samples of the files that were imported on a route. */
   async findSamples(route: ReplayIdentity['route']): Promise<(readonly number[])[]> {
     if (this.#options.atLeastOnce === true) return [];
@@ -107,8 +102,9 @@ export class Positions {
    */
   requireNoRepetition(source: ReplaySource): void {
     const { position, ranges } = source;
-    const { again, cursor } = this.#options;
+    const { again, catchUp, cursor } = this.#options;
     if (position === null || again === true) return;
+    if (catchUp === true && position.stored === null) this.#requireNoPredecessor(position, source);
     this.#requireNoOverlap(position, source, this.#others);
     const { identity, stored } = position;
     // Succeeding without a write would defeat a deliberate repetition, such as a rollback to an earlier file.
@@ -188,6 +184,19 @@ export class Positions {
           `${operation.toLowerCase()} topic ${REPLAY_TOPIC}`,
           ErrorCode.TOPIC_AUTHORIZATION_FAILED,
         );
+  }
+
+  /** A job whose options change, as a computed start does, becomes a new replay, which cannot catch up. */
+  #requireNoPredecessor(position: ReplayPosition, source: ReplaySource): void {
+    const other = findPredecessor(position, source, this.#others);
+    if (other === undefined) return;
+    throw new TopicDataError(
+      'conflict',
+      'NOTHING_TO_CATCH_UP',
+      `Only the same options continue the earlier replay (${other.conditions}), so this one may miss records that ` +
+        'it has not written yet. Keep repeating the earlier one, or to start a new replay without those records, ' +
+        `run this one once without ${nameFlag(this.#options, 'catchUp')}`,
+    );
   }
 
   #requireNoOverlap(

@@ -121,17 +121,6 @@ export async function findPassed(
   return spansOf(intersectRanges(added, passed));
 }
 
-/** Returns the offsets that follow all that `earlier` have selected, but that a new replay leaves out. */
-export function findGaps(earlier: readonly StoredPosition[], { ranges, spans }: RangePlan): SourceRange[] {
-  const following = spansOf(earlier.flatMap(({ selected }) => selected)).map(({ partition, endOffset }) => ({
-    partition,
-    startOffset: endOffset,
-    endOffset: spans.find((span) => span.partition === partition)?.endOffset ?? 0,
-  }));
-  const nonEmpty = following.filter(({ startOffset, endOffset }) => startOffset < endOffset);
-  return spansOf(subtractRanges(nonEmpty, ranges));
-}
-
 function omittedRanges({ omissions }: ReadPlan, wanted: Omission['reason']): SourceRange[] {
   return omissions.filter(({ reason }) => reason === wanted).map(rangeOf);
 }

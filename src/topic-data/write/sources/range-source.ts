@@ -9,7 +9,6 @@ import { TopicDataError } from '../../topic-data-error.ts';
 import { decodeReplayCursor } from '../replay/cursor.ts';
 import { nameFlag } from '../replay/options.ts';
 import { continuesAgain, leftoversOf } from '../replay/ownership.ts';
-import type { DescribedPosition } from '../replay/position-format.ts';
 import { intersectRanges, rangeMatcher } from '../replay/ranges.ts';
 import type {
   Conversion,
@@ -24,7 +23,6 @@ import type {
 } from '../replay/source.ts';
 import type { SourceContext } from './context.ts';
 import {
-  findGaps,
   findPassed,
   planUnwritten,
   type Progress,
@@ -133,25 +131,21 @@ async function openAt(
 ): Promise<ReplaySource> {
   const times = timesOf(job.selection, position, context);
   const selection = { ...job.selection, ...times };
-  const codec = context.codecOf(reader.topic, selection);
-  const filter = filterOf(selection, codec);
+  const filter = filterOf(selection, context.codecOf(reader.topic, selection));
   const restart = 'start a new replay';
   const remedy = position?.stored ? `use ${nameFlag(context.options, 'again')} to start over` : restart;
   const planned = await planUnwritten(reader, selection, { position, cursor }, remedy);
   const { plan, ranges, spans, unreadable } = planned;
   const { sinceAgeMs, last, from } = selection;
   const isMoving = (sinceAgeMs ?? last) !== undefined || from === 'end';
-  const { catchUp = false, again = false } = context.options;
-  if (position?.stored && cursor === null && isMoving && !catchUp) {
+  if (isMoving && position?.stored && cursor === null && context.options.catchUp !== true) {
     const passed = await findPassed(reader, job.selection, position.stored, planned);
-    const record = await findRecord(reader, passed, filter);
-    if (record !== null) throw behindError(record, position, context);
-  }
-  if (position?.stored === null && cursor === null && catchUp && !again) {
-    const earlier = context.positions.predecessorsOf(position);
-    const ofAnyAge = filterOf({ ...selection, since: undefined }, codec);
-    const record = await findRecord(reader, findGaps(earlier, planned), ofAnyAge);
-    if (record !== null) throw gapError(record, earlier, context);
+    if (passed.length > 0)
+      await requireNoRecords(
+        new RangeScan(reader, await planRanges(reader, passed), filter),
+        position,
+        context,
+      );
   }
   const epochs = new Map(spans.map(({ partition }) => [partition, reader.leaderEpochOf(partition)]));
   await requireUntruncated(reader, cursor?.ranges ?? [], restart);
@@ -168,53 +162,26 @@ async function openAt(
   };
 }
 
-async function findRecord(
-  reader: TopicReader,
-  ranges: readonly SourceRange[],
-  filter: RecordFilter | null,
-): Promise<SourcePosition | null> {
-  if (ranges.length === 0) return null;
-  const scan = new RangeScan(reader, await planRanges(reader, ranges), filter);
-  for await (const record of scan.records()) if (record !== null) return record;
-  throwIfFailed(scan.errors);
-  return null;
-}
-
 /** Only the user knows whether the records between the last run and a moving start are wanted. */
-function behindError(
-  { partition, offset }: SourcePosition,
+async function requireNoRecords(
+  scan: RangeScan,
   { isAgain, stored }: ReplayPosition,
   { options }: SourceContext,
-): TopicDataError {
+): Promise<void> {
   const cannotRestart = isAgain || (stored !== null && continuesAgain(stored));
   const restart = cannotRestart
     ? ''
     : `, or ${nameFlag(options, 'again')} to start over with the current range`;
-  return new TopicDataError(
-    'conflict',
-    'REPLAY_BEHIND',
-    'The start of this replay has moved past records that arrived after its last run, such as offset ' +
-      `${offset} of partition ${partition}; use ${nameFlag(options, 'catchUp')} to keep the ` +
-      `start of its first run${restart}`,
-  );
-}
-
-/** A job that computes its start, or changes its age, makes a new replay, which has no last run. */
-function gapError(
-  { partition, offset }: SourcePosition,
-  earlier: readonly DescribedPosition[],
-  { options }: SourceContext,
-): TopicDataError {
-  const endOf = ({ selected }: DescribedPosition): number =>
-    selected.find((range) => range.partition === partition)?.endOffset ?? -1;
-  const last = earlier.reduce((a, b) => (endOf(b) > endOf(a) ? b : a));
-  return new TopicDataError(
-    'conflict',
-    'NOTHING_TO_CATCH_UP',
-    `Other options make this a new replay, which would miss records that follow the earlier one (${last.conditions}), ` +
-      `such as offset ${offset} of partition ${partition}; keep repeating the earlier one with the same options, or ` +
-      `run this one once without ${nameFlag(options, 'catchUp')} to leave those records out`,
-  );
+  for await (const record of scan.records())
+    if (record !== null)
+      throw new TopicDataError(
+        'conflict',
+        'REPLAY_BEHIND',
+        'The start of this replay has moved past records that arrived after its last run, such as offset ' +
+          `${record.offset} of partition ${record.partition}; use ${nameFlag(options, 'catchUp')} to keep the ` +
+          `start of its first run${restart}`,
+      );
+  throwIfFailed(scan.errors);
 }
 
 function sourceIdOf({ topicId }: TopicReader): string {
