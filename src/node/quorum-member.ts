@@ -343,7 +343,8 @@ export class QuorumMember {
 
   #diagnoseNoLeader(): string {
     const { failures } = this.#peers;
-    const isTlsFailure = failures.some((reason) => /TLS|certificate/.test(reason));
+    // Without the addon, a peer rejects a certificate by disconnecting.
+    const isTlsFailure = failures.some((reason) => /TLS|certificate|by the peer/.test(reason));
     const hint = isTlsFailure ? nodeTls(this.#options.config).outdatedSettingsHint : null;
     if (failures.length > 0) return [...failures, ...(hint === null ? [] : [hint])].join('; ');
     if (this.#replica?.quorum.voters.length === 0)
