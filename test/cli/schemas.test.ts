@@ -205,7 +205,15 @@ test("a value is written only if its ID means the same schema to the topic's con
     await produce(unregistered, '{"id":1}'),
     /stg-value is in context ".staging"; use --schema-context/,
   );
-  assert.deepEqual(await registry.subjects({ subjectPrefix: ':.:stg' }), []);
+  assert.match(await produce(`${unregistered} --schema-context stage`, '{"id":1}'), /--force to register it/);
+  assert.deepEqual(await registry.subjects({ subjectPrefix: ':*:stg' }), [
+    ':.staging:stg-value',
+    ':.twin:stg-value',
+  ]);
+  assert.match(
+    await produce('stg --schema-subject :.staging:other-value', '{"other":1}'),
+    /not a version of stg/,
+  );
   await produce('stg --schema-subject short', '{"qty":1}', 0);
   await produce('pay --schema-subject parts-value', '{"id":1}', 0);
   await replay('record stg -p 0 -o 0 --to parts --schema-context twin', '', 0);

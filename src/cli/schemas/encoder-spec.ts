@@ -16,25 +16,23 @@ export async function encoderSpecOf(registry: RegistryClient, choice: SchemaChoi
   const schema = await readSchema(file, {});
   // Unlike registering, the lookup works for a read-only user or registry.
   const existing = await unlessNotFound(registry.lookUp(subject, schema));
-  if (
-    existing === null &&
-    choice.context === undefined &&
-    splitSubject(choice.subject).name === choice.subject
-  )
-    await requireNoNamesake(registry, subject);
+  if (existing === null && !choice.force) await requireNoNamesake(registry, subject);
   const schemaId = existing?.id ?? (await registry.register(subject, schema));
   return { ...spec, schemaId, schemaContext: contextOf(subject) };
 }
 
 /**
- * Consumers prefer the default context, so a subject there would change what the topic's stored IDs mean.
+ * A subject in a second context can change what the IDs in the topic's stored records mean.
  * @throws UsageError
  */
 async function requireNoNamesake(registry: RegistryClient, subject: string): Promise<void> {
-  const found = await findSubject(registry, subject);
-  const context = found === null ? DEFAULT_CONTEXT : contextOf(found.subject);
-  if (context !== DEFAULT_CONTEXT)
-    throw new UsageError(
-      `${subject} is in context "${context}"; use --schema-context ${context}, or --schema-context . to register it in the default one too`,
-    );
+  if ((await unlessNotFound(registry.version(subject))) !== null) return;
+  const { name } = splitSubject(subject);
+  const namesake = await findSubject(registry, name);
+  if (namesake === null) return;
+  const context = contextOf(namesake.subject);
+  throw new UsageError(
+    `${name} is in context "${context}"; use --schema-context ${context}, or --force to register it in ` +
+      `"${contextOf(subject)}" too, which may change how stored records are decoded`,
+  );
 }

@@ -144,9 +144,8 @@ export class ValueSchemaCheck {
         (context === home.context && id === latest.id) ||
         subjects.some((name) => name === home.name || isSubjectOf(name, topic, 'value')),
     );
-    const inContext = (name: string) => candidates.find(({ context }) => context === name);
     const resolved =
-      own ?? (isSchemaNamed ? (inContext(DEFAULT_CONTEXT) ?? inContext(home.context)) : undefined);
+      own ?? (isSchemaNamed ? candidates.find(({ context }) => context === DEFAULT_CONTEXT) : undefined);
     // A GUID means the same in every context.
     if (typeof tag === 'string' && (own !== undefined || isSchemaNamed)) return null;
     if (resolved === undefined)
