@@ -56,7 +56,7 @@ export function testWorkflows(kind: 'plain' | 'secured', workflows: readonly Wor
   let environment: Promise<Environment> | undefined;
   for (const workflow of workflows.filter(({ only }) => (only ?? kind) === kind)) {
     test(workflow.name, async (t) => {
-      const chromium = toolOrSkip(t, 'chromium');
+      const chromium = toolOrSkip(t, 'chromium-headless-shell');
       if (chromium === null) return;
       environment ??= startEnvironment(scope, chromium, kind === 'secured');
       await runWorkflow(t, await environment, workflow);

@@ -13,7 +13,7 @@ import { temporaryDirectory } from '../../harness/temporary.ts';
 
 test('the console shows the overview, topics, records and groups of an Apache Kafka cluster', async (t) => {
   const tools = await KafkaTools.orSkip(t);
-  const chromium = toolOrSkip(t, 'chromium');
+  const chromium = toolOrSkip(t, 'chromium-headless-shell');
   if (tools === null || chromium === null) return;
   const directory = temporaryDirectory('console-kafka');
   t.after(directory.remove);

@@ -13,7 +13,7 @@ const TOPICS_PER_REQUEST = 1_000;
 const MAX_DOM_ROWS = 100;
 
 test('the topic list renders few rows of 10,000 topics, filters them and reaches the last', async (t) => {
-  const chromium = toolOrSkip(t, 'chromium');
+  const chromium = toolOrSkip(t, 'chromium-headless-shell');
   if (chromium === null) return;
   const { bootstrap } = (await startTarget(t, {})).process;
   const { ports, close } = realPorts();
