@@ -10,6 +10,7 @@ import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { nodeOf } from '../harness/environment.ts';
+import { NODE_FLAGS } from '../harness/rounds.ts';
 import { run } from '../harness/run.ts';
 import { freePort } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -56,7 +57,7 @@ export async function prepareBroker(
   return new BrokerProcess({
     name: `broker from ${checkout}`,
     command: nodeOf(checkout),
-    args: [join(checkout, 'dist/odradek.mjs'), ...args],
+    args: [...NODE_FLAGS, join(checkout, 'dist/odradek.mjs'), ...args],
     port,
     startTimeoutMs: 20_000,
   });

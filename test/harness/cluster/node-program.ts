@@ -1,10 +1,9 @@
 import { join } from 'node:path';
-import process from 'node:process';
 import type { KafkaTools } from '../brokers/kafka-tools.ts';
 import { ODRADEK_PROGRAM } from '../brokers/odradek-broker.ts';
 import { nodeOf } from '../environment.ts';
 import { run } from '../run.ts';
-import { IS_FULL } from '../rounds.ts';
+import { NODE_FLAGS } from '../rounds.ts';
 
 /** How the initial voters are specified when a node is formatted. */
 export type FormatOptions =
@@ -39,11 +38,6 @@ export interface NodeProgram {
 }
 
 const HEAP_MEGABYTES = 192;
-/**
- * A test's nodes live for seconds, and would spend a fifth of their CPU time in V8's top-tier compiler. Full
- * runs, chaos runs and benchmarks keep it.
- */
-const NODE_FLAGS = 'NODE_TEST_CONTEXT' in process.env && !IS_FULL ? ['--no-turbofan'] : [];
 
 /** JVM flags for running several short-lived JVMs concurrently: a small heap and no C2 compiler. */
 export function smallJvmFlags(heapMegabytes: number): readonly string[] {

@@ -7,6 +7,7 @@ import { ODRADEK_PROGRAM } from '../brokers/odradek-broker.ts';
 import { Cli } from '../clients/cli.ts';
 import { eventOf } from '../logged-events.ts';
 import type { RunOptions } from '../run.ts';
+import { NODE_FLAGS } from '../rounds.ts';
 import { temporaryDirectory } from '../temporary.ts';
 import { eventually } from '../wait.ts';
 
@@ -110,7 +111,7 @@ function launch(scope: Scope, args: readonly string[]): BrokerProcess {
   const child = new BrokerProcess({
     name: `odradek ${args[0]}`,
     command: process.execPath,
-    args: [ODRADEK_PROGRAM, ...args],
+    args: [...NODE_FLAGS, ODRADEK_PROGRAM, ...args],
     port: 0,
     startTimeoutMs: START_TIMEOUT_MS,
   });
