@@ -37,7 +37,9 @@ for (const [divergedRecords, end, history] of [
     await cluster.waitUntil('broker 2 leads', () => cluster.partition('t').leader === 2);
     for (let i = 0; i < 4; i++) await send('k');
     for (let i = 0; i < 2; i++) await send(`large ${i}`, 0.6 * SEGMENT_BYTES);
-    await cluster.waitUntil('the log is compacted', () => readAll(logOf(2)).length === 4, 60_000);
+    const { sizeBytes } = logOf(2);
+    await cluster.waitUntil('the log is compacted', () => logOf(2).sizeBytes < sizeBytes);
+    assert.equal(readAll(logOf(2)).length, 4);
     await cluster.startNode(3);
     await cluster.waitUntil('broker 3 has caught up', () => cluster.partition('t').isr.includes(3));
     if (history !== 'copied') {

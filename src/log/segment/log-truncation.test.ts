@@ -202,7 +202,12 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
   const batches = Array.from({ length: 6_000 }, (_, producerId) =>
     harness.batch(harness.records(1, 100), { producerId, producerEpoch: 0, baseSequence: 0 }),
   );
-  for (const batch of batches) harness.produce(log, batch);
+  // `harness.produce` would check the state of every producer after each batch.
+  for (const batch of batches)
+    log.append(harness.request(Buffer.from(batch)), ({ errorCode }) =>
+      assert.equal(errorName(errorCode), 'NONE'),
+    );
+  assert.ok(harness.clock.runUntilTrue(() => log.logEndOffset === batches.length));
   const events: string[] = [];
   const before = harness.clock.eventsRun;
   log.truncateTo(5_000, (error) => events.push(`truncated: ${error}, ${log.producerCount} producers`));
