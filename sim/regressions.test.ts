@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { IS_FULL } from '../test/harness/rounds.ts';
 import { type SimulationOptions, simulate } from './runner/simulate.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { SCENARIOS } from './broker/scenario.ts';
@@ -45,6 +46,15 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
     scenario: 'tiering',
   },
   {
+    title: 'a tiered segment that was deleted on a full disk does not look lost after a crash',
+    seed: 780921270,
+    scenario: 'tiering',
+  },
+];
+
+/** Slow seeds whose bugs lose no data, which a quick run omits. */
+const FULL_ONLY_SEEDS: typeof BROKER_SEEDS = [
+  {
     title: "uploads that follow a deleted topic's cleanup are deleted too",
     seed: 1767058362,
     scenario: 'tiering',
@@ -57,11 +67,6 @@ const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: Simulatio
   {
     title: 'an unfinished upload that an unclean election left outside the log is deleted',
     seed: 921605244,
-    scenario: 'tiering',
-  },
-  {
-    title: 'a tiered segment that was deleted on a full disk does not look lost after a crash',
-    seed: 780921270,
     scenario: 'tiering',
   },
   {
@@ -181,7 +186,7 @@ suite('simulator regressions', () => {
       assert.equal(failure, null);
     });
   }
-  for (const { title, seed, scenario = 'segments' } of BROKER_SEEDS) {
+  for (const { title, seed, scenario = 'segments' } of BROKER_SEEDS.concat(IS_FULL ? FULL_ONLY_SEEDS : [])) {
     test(title, async () => {
       const { failure } = await simulate({ seed, scenario });
       assert.equal(failure, null);
@@ -193,7 +198,7 @@ suite('simulator regressions', () => {
       assert.equal(failure, null);
     });
   }
-  for (const seed of [4, 6]) {
+  for (const seed of IS_FULL ? [4, 6] : [6]) {
     test(`a mirror copies records and cuts over under the faults of seed ${seed}`, async () => {
       const { failure, observed } = await simulate({ seed, scenario: 'mirroring' });
       assert.equal(failure, null);

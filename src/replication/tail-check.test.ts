@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
+import { variants } from '../../test/harness/rounds.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
 import { compressSync } from '../io/node/compression.ts';
@@ -436,11 +437,11 @@ for (const policy of ['delete', 'compact'] as const)
         (field): [number, number] => [field, 5],
       );
       for (let offset = 0; offset < 12; offset++) corruptions.push([baseOffset + 7, offset]);
-      for (const maxBytes of [1, 170, 1 << 20])
+      for (const [index, maxBytes] of [1, 170, 1 << 20].entries())
         for (const isCommitted of [true, false])
           for (const hasDiverged of [true, false])
             for (let batch = 0; batch < 5; batch++)
-              for (const [field, value] of corruptions) {
+              for (const [field, value] of variants(corruptions, index + batch)) {
                 const pair = new ReplicaPair(createHarness({ cleanupPolicy: [policy] }));
                 for (const offset of [0, 2, 4, 6]) append(pair, 'both', [offset, 1], [`k=${offset}`, 'l=1']);
                 append(pair, 'leader', [8, 1], ['k=8', 'l=1']);
@@ -454,6 +455,8 @@ for (const policy of ['delete', 'compact'] as const)
                 const truncateTo = mock.method(pair.followerLog, 'truncateTo');
                 pair.checkTail(leader, pair.becomeFollower(), maxBytes);
                 const offset = truncateTo.mock.calls[0]?.arguments[0] ?? 10;
+                // The tracker would keep every disk alive.
+                mock.reset();
                 const label = JSON.stringify({
                   batch,
                   field,

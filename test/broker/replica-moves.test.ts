@@ -4,6 +4,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { ConfigOperationType } from '../../src/metadata/configs/config-alterations.ts';
 import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { isEvent } from '../harness/logged-events.ts';
+import { variants } from '../harness/rounds.ts';
 import {
   AlterReplicaLogDirs,
   DeleteTopics,
@@ -291,7 +292,7 @@ test('a crash at any point during a move loses no records, and the move still co
   timeout: 120_000,
 }, async () => {
   for (const powerLoss of [false, true]) {
-    for (let step = 0; step < 40; step++) {
+    for (const step of variants([...Array(40).keys()], Number(powerLoss))) {
       const env = createVirtualEnv();
       const harness = await BrokerHarness.open(env, SETTINGS);
       await harness.createTopic('t', 1, { 'flush.messages': '1' });
@@ -347,7 +348,7 @@ for (const operation of ['open', 'flushDirectory'] as const) {
 test('a replica redirected at any point during a move ends up in the last requested directory', {
   timeout: 120_000,
 }, async () => {
-  for (let step = 0; step < 90; step++) {
+  for (const step of variants([...Array(90).keys()])) {
     const env = createVirtualEnv();
     const harness = await BrokerHarness.open(env, SETTINGS);
     await harness.createTopic('t');
