@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
-import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
+import { FREQUENT_NO_OPS, type VirtualNode } from '../harness/cluster/virtual-node.ts';
 import { createTopic, produce } from './requests.ts';
 
 const METADATA_LOG_DIRECTORY = '/data/__cluster_metadata-0';
@@ -12,8 +12,8 @@ const METADATA_LOG_DIRECTORY = '/data/__cluster_metadata-0';
 expectErrors(/ENOSPC|EIO/);
 
 const TOPOLOGIES = {
-  'an observer': { brokers: [1, 2], controllers: [9] },
-  'a voter': { brokers: [1, 2, 3], controllers: [1, 2, 3] },
+  'an observer': { brokers: [1, 2], controllers: [9], settings: FREQUENT_NO_OPS },
+  'a voter': { brokers: [1, 2, 3], controllers: [1, 2, 3], settings: FREQUENT_NO_OPS },
 };
 
 function fillMetadataDisk({ disk }: VirtualNode): () => void {
@@ -77,6 +77,7 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
 
 test('a node stops serving when a snapshot that it needs does not fit on its disk', async () => {
   const settings = {
+    ...FREQUENT_NO_OPS,
     'metadata.log.max.record.bytes.between.snapshots': '1',
     'metadata.max.retention.bytes': '1',
     'broker.heartbeat.interval.ms': '100',
@@ -94,7 +95,11 @@ test('a node stops serving when a snapshot that it needs does not fit on its dis
 });
 
 test('the only voter survives a full metadata disk and resumes when space is freed', async () => {
-  const cluster = await VirtualBrokers.startWith({ brokers: [1], controllers: [9] });
+  const cluster = await VirtualBrokers.startWith({
+    brokers: [1],
+    controllers: [9],
+    settings: FREQUENT_NO_OPS,
+  });
   const controller = cluster.node(9);
   const clearFault = fillMetadataDisk(controller);
   await cluster.runFor(30_000);

@@ -6,7 +6,7 @@ import { findHealthProblems, uncachedSource } from '../../src/client/admin/clust
 import type { Disk } from '../../src/io/disk.ts';
 import { produce } from '../control/requests.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
-import type { VirtualNode } from '../harness/cluster/virtual-node.ts';
+import { FREQUENT_NO_OPS, type VirtualNode } from '../harness/cluster/virtual-node.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 expectErrors(/ETIMEDOUT/);
@@ -73,7 +73,11 @@ test('a hung write moves leadership and then stops the node, whose shutdown does
 });
 
 test('an active controller whose metadata log hangs is replaced', async () => {
-  const cluster = await VirtualBrokers.startWith({ brokers: [1, 2, 3], controllers: [1, 2, 3] });
+  const cluster = await VirtualBrokers.startWith({
+    brokers: [1, 2, 3],
+    controllers: [1, 2, 3],
+    settings: FREQUENT_NO_OPS,
+  });
   const active = await cluster.activeController();
   hang(active, 'flush', '/data/__cluster_metadata-0');
   await cluster.waitUntil('the node fails', () => active.failure !== null, 33_000);

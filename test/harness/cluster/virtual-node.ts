@@ -20,10 +20,15 @@ import { Broker } from '../../../src/node/broker.ts';
 import { formatNode } from '../../../src/node/format/format-node.ts';
 import type { InitialVoter } from '../../../src/node/format/initial-voters.ts';
 import { reportOutputLine } from '../error-guard.ts';
+import { IS_FULL } from '../rounds.ts';
 
 export const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 /** The default log directory of each node. */
 export const LOG_DIR = '/data';
+/** The default, for a test that needs the metadata log to be written while the cluster is idle. */
+export const FREQUENT_NO_OPS = { 'metadata.max.idle.interval.ms': '500' };
+/** Replicating no-op records is much of an idle cluster's work, so a quick run has fewer. */
+const IDLE_SETTINGS = IS_FULL ? {} : { 'metadata.max.idle.interval.ms': '5000' };
 
 export type Settings = Readonly<Record<string, string>>;
 type CrashKind = 'process' | 'power';
@@ -230,6 +235,7 @@ function settingsOf(id: number, topology: Topology): Record<string, string> {
     // As in Apache Kafka, whatever the number of machines.
     'default.replication.factor': '1',
     'min.insync.replicas': '1',
+    ...IDLE_SETTINGS,
     ...topology.settings,
     ...topology.nodeSettings?.(id),
   };
