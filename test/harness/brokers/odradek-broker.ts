@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { BrokerProcess } from './broker-process.ts';
 import { ROOT_DIRECTORY } from '../environment.ts';
-import { NODE_FLAGS } from '../rounds.ts';
 import { THREAD_SETTINGS } from '../system/threads.ts';
 import { freePort } from '../temporary.ts';
 
@@ -31,7 +30,7 @@ export async function prepareOdradek(
 ): Promise<OdradekBroker> {
   if (!existsSync(ODRADEK_PROGRAM)) throw new Error(`${ODRADEK_PROGRAM} is not built: run npm run build`);
   const port = listenerPort ?? (await freePort());
-  const args = [...NODE_FLAGS, ODRADEK_PROGRAM, 'start', '--data-dir', dataDirectory];
+  const args = [ODRADEK_PROGRAM, 'start', '--data-dir', dataDirectory];
   if (listenerPort === undefined) args.push('--port', String(port));
   for (const [name, value] of Object.entries({ ...THREAD_SETTINGS, ...settings }))
     args.push('--set', `${name}=${value}`);
