@@ -52,7 +52,8 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${TIERING_SCENARIO}: tiered storage with a faulty object store;
                   ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
                   ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults;
-                  ${RACK_LOSS_SCENARIO}: ${RACK_LOSS_BROKERS} brokers with default timeouts lose a rack and recover (ignores --events)
+                  ${RACK_LOSS_SCENARIO}: ${RACK_LOSS_BROKERS} brokers with default timeouts lose a rack and recover (ignores --events);
+                  a comma-separated list runs the same seeds of each scenario
   --nodes N       cluster size (default 5); in the last ten scenarios, the number of brokers (at least ${REPLICATION_FACTOR}; default: chosen by the seed, ${RACK_LOSS_BROKERS} for ${RACK_LOSS_SCENARIO})
   --events N      events to run before healing all faults (default 2000; 12000 for clusters; 8000 with replicated partitions; 6000 for mirroring; 25000 with default timeouts; 400 with --exhaustive)
   --jobs N        spread the seeds over N processes (default 1)
@@ -61,7 +62,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
   --crash-at N    crash at the N-th disk operation and inject no other faults
   --crash-kind K  kill (default) or power
   --outside       ignore the broker's internal invariants, caught assertions and error log
-  --trace         print the full trace (single seed only)
+  --trace         print the full trace (single seed and scenario only)
   --quiet         print only failures and the summary
   --bail          stop at the first failing seed
   --until TEXT    stop at the first seed whose failure message contains TEXT
@@ -152,12 +153,11 @@ function checkNodes(scenario: AnyScenarioName | undefined, nodes: number | undef
     fail(`--nodes must be at least ${REPLICATION_FACTOR} for ${scenario}, not ${nodes}`);
 }
 
-/** Returns the options shared by all tasks, with `seed` set to the first seed. */
-function commonTask(): Task {
+/** Returns the task of a scenario's first seed. */
+function firstTask(scenarioText: string | undefined): Task {
   const { 'crash-at': crashAt, 'crash-kind': kind } = values;
   if (kind !== 'kill' && kind !== 'power') fail('--crash-kind must be kill or power');
-  const firstSeed = values.fresh ? randomInt(1, 2 ** 31) : parseNonNegativeInt('seed', values.seed);
-  const scenario = parseScenario(values.scenario);
+  const scenario = parseScenario(scenarioText);
   const nodes = values.nodes === undefined ? undefined : parseNodeCount(values.nodes);
   checkNodes(scenario, nodes);
   const events = values.events === undefined ? undefined : parseNonNegativeInt('events', values.events);
@@ -229,14 +229,18 @@ if (values.help) {
   console.log(HELP);
   process.exit(0);
 }
-const common = commonTask();
+const firstSeed = values.fresh ? randomInt(1, 2 ** 31) : parseNonNegativeInt('seed', values.seed);
+const firstTasks = (values.scenario?.split(',') ?? [undefined]).map(firstTask);
 const count = parseNonNegativeInt('seeds', values.seeds);
-if (values.trace) await trace(common);
+if (values.trace) await trace(firstTasks[0] as Task);
 const totals = new Totals();
-const seeds = Array.from({ length: count }, (_, i) => ({ ...common, seed: common.seed + i }));
+const seeds = firstTasks.flatMap((task) =>
+  Array.from({ length: count }, (_, i) => ({ ...task, seed: firstSeed + i })),
+);
 if (values.exhaustive) {
-  const scenarios = common.scenario === undefined ? EXHAUSTIVE_SCENARIOS : [common.scenario];
-  for (const task of seeds.flatMap((seed) => scenarios.map((scenario) => ({ ...seed, scenario })))) {
+  const withDefaults = (task: Task): Task[] =>
+    task.scenario === undefined ? EXHAUSTIVE_SCENARIOS.map((scenario) => ({ ...task, scenario })) : [task];
+  for (const task of seeds.flatMap(withDefaults)) {
     const operations = await countOperations(task);
     const kinds = operations.kinds.map(([kind, occurrences]) => `${occurrences} ${kind}`).join(', ');
     console.log(`seed ${task.seed} ${task.scenario}: ${operations.count} operations: ${kinds}`);
@@ -246,5 +250,5 @@ if (values.exhaustive) {
   await runAll(seeds, totals);
 }
 for (const line of totals.coverageLines) console.log(line);
-if (totals.runs > 1) console.log(`from seed ${common.seed}: ${String(totals)}`);
+if (totals.runs > 1) console.log(`from seed ${firstSeed}: ${String(totals)}`);
 process.exit(totals.failed === 0 ? 0 : 1);
