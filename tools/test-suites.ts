@@ -65,13 +65,13 @@ const SYSTEM_FULL_ONLY = [
   'test/cli/{aliases,client-files,completion,health,kafka-scripts,profile,progress}.test.ts',
   'test/gateway/{gateway-limits,hosting,records-cluster,registry-analysis}.test.ts',
   'test/gateway/{records-finding,records-paging,tiered-topics}.test.ts',
-  'test/cluster/{maintenance-during-moves,throttled-replicas}.test.ts',
+  'test/cluster/throttled-replicas.test.ts',
   'src/io/node/tls/network.test.ts',
   'test/embedded/types.test.ts',
   'sim/{determinism,balancer/coverage,raft/coverage}.test.ts',
 ];
 /** Long files that would otherwise start last and leave a core idle. */
-const START_EARLY = ['test/released/{commands,data,surface}.test.ts', 'test/stress/network-threads.test.ts'];
+const START_EARLY = ['test/stress/network-threads.test.ts'];
 const INTEROP = ['test/interop/**/*.test.ts'];
 
 /** Interop tests that can also run against three nodes. The others inspect or compare single processes. */
@@ -90,8 +90,8 @@ const ON_CLUSTER = [
 ];
 
 /**
- * Each entry lists files that share a process. Other files get their own: they mostly wait, or depend on
- * process-wide state such as the addon's threads.
+ * Each entry lists files that share a process. Other files get their own: they import little, run
+ * only in the soak, or depend on process-wide state such as the addon's threads.
  */
 const SHARED_PROCESSES = [
   ['test/broker/[a-l]*.test.ts'],
@@ -101,6 +101,14 @@ const SHARED_PROCESSES = [
     'test/{control,memory,requests,share,storage}/**/*.test.ts',
     'test/cluster/{compaction-across-replicas,dynamic-configs,idle-partitions,in-sync-probe,maintenance*,metrics,replica-metrics}.test.ts',
   ],
+  ['test/released/{commands,services,surface}.test.ts'],
+  ['test/released/{cluster,data,features,rollback}.test.ts'],
+  ['test/cli/{acls,cluster,consume-search,output-faults,policies,produce-transactions,records}.test.ts'],
+  ['test/cli/{lost-storage,reassignment-safety,replay,round-trip,secrets,terminal,transactions}.test.ts'],
+  [
+    'test/cluster/{corrupt-replicas,dedicated-controllers,follower-fetches,format,internal-topics}.test.ts',
+    'test/cluster/{machines,producer-retries,queued-responses,reassignment-requests}.test.ts',
+  ],
   ['sim/{,raft/}{coverage,determinism,regressions}.test.ts'],
   [
     'test/gateway/{records,records-finding,records-paging,schemas,topic-codec}.test.ts',
@@ -109,6 +117,7 @@ const SHARED_PROCESSES = [
   [
     'test/gateway/{access-control,cluster,groups,http-guards,openapi,safety-checks,topics,transactions}.test.ts',
   ],
+  ['test/gateway/{authentication,polling-errors,stalled-groups,stream-endings,traffic}.test.ts'],
   ['src/{log,mirroring,records,replication,tiering}/**/*.test.ts'],
   ['src/{controller,controller-server,metadata,quorum,raft}/**/*.test.ts'],
   ['src/{broker,coordinator,node}/**/*.test.ts'],
