@@ -20,7 +20,7 @@ export function variants<T>(all: readonly T[], shift = 0): readonly T[] {
 export const SEED: number = Number(process.env['ODRADEK_SEED'] ?? 1);
 
 /**
- * A test's brokers live for seconds, and would spend a fifth of their CPU time in V8's top-tier compiler.
+ * A test's nodes live for seconds, and would spend a fifth of their CPU time in V8's top-tier compiler.
  * Full runs, chaos runs and benchmarks keep it.
  */
 export const NODE_FLAGS: readonly string[] =
