@@ -16,7 +16,6 @@ import { RecordReader } from '../../src/topic-data/write/file/record-reader.ts';
 import { parseCsv } from '../../src/topic-data/csv.ts';
 import { Cli } from '../harness/clients/cli.ts';
 import { RecordsFixture } from '../harness/gateway/records.ts';
-import { variants } from '../harness/rounds.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const PARTITIONS = 2;
@@ -185,9 +184,9 @@ test('every export imports to the same bytes through every interface', async () 
         for (const [i, record] of actual.entries())
           assert.deepEqual({ route, ...record }, { route, ...expected[i] });
       };
-      for (const [index, [exportName, exportFile]] of Object.entries(EXPORTS).entries()) {
+      for (const [exportName, exportFile] of Object.entries(EXPORTS)) {
         const file = await exportFile(from);
-        for (const [importName, importFile] of variants(Object.entries(IMPORTS), index)) {
+        for (const [importName, importFile] of Object.entries(IMPORTS)) {
           if (exportName.endsWith('csv') && importName === 'produce --json') continue;
           await check(`${exportName}, ${importName}`, (to) => importFile(file, to));
         }

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
-import { variants } from '../../../test/harness/rounds.ts';
 import { BATCH_HEADER_BYTES, BatchField } from '../../records/batch.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { LogHarness } from '../testing/log-harness.ts';
@@ -121,7 +120,7 @@ test('a crash at any step of a salvage changes no outcome and does not hide the 
     }
 });
 
-const OUTAGES: Readonly<Record<string, (harness: LogHarness) => void>> = {
+for (const [outage, stop] of Object.entries<(harness: LogHarness) => void>({
   'a clean shutdown': (harness) => harness.close(),
   'the loss of the transaction state': (harness) => closeAndRemove(harness, /\.(txnindex|snapshot)$/),
   'the loss of the indexes': (harness) => closeAndRemove(harness, /(index|checksum)$/),
@@ -135,12 +134,10 @@ const OUTAGES: Readonly<Record<string, (harness: LogHarness) => void>> = {
     harness.flush(harness.open().log());
     harness.crash('power');
   },
-};
-
-for (const [index, [outage, stop]] of Object.entries(OUTAGES).entries())
+}))
   test(`a corrupt batch and ${outage} destroy no other batch and change no outcome`, () => {
     for (const offset of SCRIPT.keys())
-      for (const [position, mask] of variants(FLIPS, index + offset)) {
+      for (const [position, mask] of FLIPS) {
         const label = `byte ${position} of batch ${offset}`;
         const harness = new LogHarness({ config: { segmentBytes: 620, indexIntervalBytes: 100 } });
         const batches = writeLog(harness);
