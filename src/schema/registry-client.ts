@@ -1,13 +1,11 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
 import {
-  CONTEXT_WILDCARD,
   DEFAULT_CONTEXT,
   hasSurroundingWhitespace,
   joinSubject,
   qualify,
   scopeIncludes,
-  splitSubject,
 } from './subjects.ts';
 
 /**
@@ -404,13 +402,4 @@ function toSchema({ schemaType, schema, references }: WithOmissions<Schema>): Sc
 function toRegisteredSchema(response: WithOmissions<RegisteredSchema>): RegisteredSchema {
   const { subject, version, id } = response;
   return { subject, version, id, ...toSchema(response) };
-}
-
-/** Returns the latest version of a subject in the default context, or else in the first other that has it. */
-export async function findSubject(registry: SchemaReader, name: string): Promise<RegisteredSchema | null> {
-  const latest = await unlessNotFound(registry.version(name));
-  if (latest !== null) return latest;
-  const listed = await unlessUnsupported(registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name }));
-  const subject = listed?.find((each) => splitSubject(each).name === name);
-  return subject === undefined ? null : await registry.version(subject);
 }

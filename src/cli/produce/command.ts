@@ -80,10 +80,7 @@ export function produceCommand(): Command {
       '--transaction-duration <duration>',
       'how long each transaction stays open before it is committed (default: 10s)',
     )
-    .option(
-      '--force',
-      "write values that lack the topic's schema, or register its subject in a second context",
-    )
+    .option('--force', "write values that lack the topic's schema")
     .addHelpText('after', TRANSACTION_HELP)
     .addHelpText('after', SCHEMA_HELP)
     .addHelpText('after', JSON_HELP)

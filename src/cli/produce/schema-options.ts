@@ -10,7 +10,7 @@ type Prefix = 'schema' | 'keySchema';
 export type SchemaFlags = RegistryFlags &
   Pick<CodecOptions, 'logicalTypes' | 'schemaContext'> &
   Readonly<Partial<Record<`${Part}Format`, PlainFormat>>> &
-  Readonly<Partial<Record<Prefix | 'force', boolean>>> &
+  Readonly<Partial<Record<Prefix, boolean>>> &
   Readonly<Partial<Record<`${Prefix}${'Subject' | 'Version' | 'Id' | 'File' | 'Message'}`, string>>>;
 
 export interface SchemaChoice {
@@ -20,7 +20,6 @@ export interface SchemaChoice {
   readonly id: string | undefined;
   readonly file: string | undefined;
   readonly message: string | undefined;
-  readonly force: boolean;
 }
 
 export interface SchemaChoices {
@@ -91,13 +90,5 @@ function parseChoice(
     throw new UsageError(`${option}-id cannot be combined with a subject, version or file`);
   if (file !== undefined && version !== undefined)
     throw new UsageError(`${option}-file and ${option}-version are mutually exclusive`);
-  return {
-    subject: subject ?? defaultSubject,
-    context: flags.schemaContext,
-    version,
-    id,
-    file,
-    message,
-    force: flags.force === true,
-  };
+  return { subject: subject ?? defaultSubject, context: flags.schemaContext, version, id, file, message };
 }
