@@ -355,6 +355,19 @@ test('a job that asks to catch up is refused once its options change', async () 
   );
 });
 
+test('a dead-letter job cannot catch up after it gains a destination, and an age needs no time', async () => {
+  for (const topic of ['letters', 'letters-source']) await fixture.createTopic(topic, 1);
+  const headers = textHeaders('__connect.errors.', { topic: 'letters-source' });
+  await fixture.write('letters', [
+    { value: 'old', headers, timestampMs: Date.now() - 7_200_000 },
+    { value: 'new', headers },
+  ]);
+  const job = { deadLetters: { topic: 'letters', sinceAgeMs: 3_600_000 }, catchUp: true };
+  await run(job);
+  assert.deepEqual(await valuesIn('letters-source'), ['new']);
+  await fixture.api.fails(/^409 NOTHING_TO_CATCH_UP/, 'POST /replays', { ...job, to: 'letters-source' });
+});
+
 test('a replay starts over after an interruption, and fails if its destination is replaced', async () => {
   await createWith('replaced', ['0']);
   const request = { range: { topic: 'replaced' }, to: 'replaced-copy' };

@@ -3,6 +3,7 @@ import { EXPECTED_ENCODING, findEncoding } from '../../../base/text.ts';
 import type { Header } from '../../../topic-data/write/destination.ts';
 import type { ReplayJob } from '../../../topic-data/write/replay.ts';
 import type { FileImport } from '../../../topic-data/write/sources/file-source.ts';
+import type { Selection } from '../../../topic-data/write/sources/range-source.ts';
 import type { PayloadEdit, Resend } from '../../../topic-data/write/sources/resend-source.ts';
 import { toSafeInteger } from '../../../topic-data/scan/read-plan.ts';
 import { ApiError } from '../../http/api-error.ts';
@@ -20,15 +21,23 @@ type ReadUpload = RouteContext['readUpload'];
 export function jobOf(
   { record, range, deadLetters, file, to }: ReplayRequest,
   readUpload: ReadUpload,
+  nowMs: number,
 ): ReplayJob {
   if ([record, range, deadLetters, file].filter(Boolean).length !== 1)
     throw invalidBody('specify exactly one of record, range, deadLetters and file');
   if (record) return resendOf(record, to);
-  if (deadLetters) return { kind: 'dead-letters', topic: deadLetters.topic, selection: deadLetters, to };
+  if (deadLetters)
+    return { kind: 'dead-letters', topic: deadLetters.topic, selection: selectionOf(deadLetters, nowMs), to };
   if (to === undefined) throw invalidBody('to: a range or a file needs a destination topic');
   return range
-    ? { kind: 'range', topic: range.topic, selection: range, to }
+    ? { kind: 'range', topic: range.topic, selection: selectionOf(range, nowMs), to }
     : importOf(file as FileSource, to, readUpload);
+}
+
+function selectionOf(selection: Selection, nowMs: number): Selection {
+  const { since, sinceAgeMs } = selection;
+  if (since !== undefined || sinceAgeMs === undefined) return selection;
+  return { ...selection, since: String(Math.max(0, nowMs - sinceAgeMs)) };
 }
 
 function resendOf(

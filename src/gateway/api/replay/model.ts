@@ -52,7 +52,7 @@ export const RangeSource = z
       .min(0)
       .optional()
       .describe(
-        'If `since` is this long ago, the age identifies the replay, and an unfinished one keeps its time',
+        'The age of `since`, which defaults to that long ago. It identifies the replay instead of the time.',
       ),
   })
   .omit({ cursor: true, isolation: true })

@@ -24,7 +24,7 @@ export async function openReplayStream(
   const { body, caller, signal, stop } = context;
   const compression = COMPRESSION_NAMES.indexOf(body.compression ?? 'none') as CompressionCodec;
   const replay = await openReplay(
-    jobOf(body, context.readUpload),
+    jobOf(body, context.readUpload, context.caller.ports.clock.wallMs()),
     { ...body, compression, optionStyle: 'field' },
     {
       ports: caller.ports,

@@ -7,6 +7,7 @@ import { intersectRanges, joinRanges, spansOf, subtractRanges } from './ranges.t
 import type {
   History,
   ReplayPosition,
+  ReplayScope,
   ReplaySource,
   SourcePosition,
   SourceRange,
@@ -60,7 +61,7 @@ export function findOverlap(
   );
 }
 
-/** Returns a replay that reads one of the source's partitions into the same destination. */
+/** Returns a replay that reads one of the source's partitions and may have the same destination. */
 export function findPredecessor(
   { scope }: ReplayPosition,
   { spans = [] }: ReplaySource,
@@ -69,7 +70,7 @@ export function findPredecessor(
   const partitions = new Set(spans.map(({ partition }) => partition));
   return others.findLast(
     (other) =>
-      other.scope.to === scope.to && other.selected.some(({ partition }) => partitions.has(partition)),
+      !differ(scope, other.scope, 'to') && other.selected.some(({ partition }) => partitions.has(partition)),
   );
 }
 
@@ -96,8 +97,14 @@ export function extendHistory(
 /** Whether a replay may write a record of `other` again, given that their offsets and times overlap. */
 function mayRepeat({ identity, scope, stored }: ReplayPosition, other: DescribedPosition): boolean {
   if (identity.fingerprint !== undefined) return identity.fingerprint.overlaps(other.scope.fingerprint ?? []);
-  const differ = (name: 'to' | 'filter'): boolean =>
-    scope[name] !== undefined && other.scope[name] !== undefined && scope[name] !== other.scope[name];
   // A changed filter probably continues an unfinished replay, but after a finished one it is new work.
-  return !differ('to') && (!differ('filter') || (stored === null && other.remaining.length > 0));
+  return (
+    !differ(scope, other.scope, 'to') &&
+    (!differ(scope, other.scope, 'filter') || (stored === null && other.remaining.length > 0))
+  );
+}
+
+/** A replay without a filter, or that routes dead letters by their headers, may match any other. */
+function differ(a: ReplayScope, b: ReplayScope, name: 'to' | 'filter'): boolean {
+  return a[name] !== undefined && b[name] !== undefined && a[name] !== b[name];
 }
