@@ -28,7 +28,7 @@ export async function createRecordEncoder(
     const choice = choices[part];
     const encoding = flags[`${part}Format`];
     if (choice === null) return encoding === undefined ? undefined : { encoding };
-    const spec = await encoderSpecOf(connectRegistry(flags), choice);
+    const spec = await encoderSpecOf(connectRegistry(flags), choice, { topic: choices.topic, part });
     // A missing schema is reported before any input is read.
     await codec.encoder(part, spec);
     return spec;

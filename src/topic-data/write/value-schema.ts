@@ -1,13 +1,13 @@
 /** Finds the values that do not use a schema of their topic, on which its consumers would fail. */
 import { ClientError } from '../../client/client-error.ts';
 import {
-  findSubject,
   type RegisteredSchema,
   RegistryError,
   type SchemaReader,
   unlessNotFound,
+  unlessUnsupported,
 } from '../../schema/registry-client.ts';
-import { DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
+import { CONTEXT_WILDCARD, DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import type { RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
 import { isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
@@ -178,7 +178,12 @@ function isSameSchema({ schema: a }: Candidate, { schema: b }: Candidate): boole
   return a === b || (!(a instanceof Error || b instanceof Error) && a.equals(b));
 }
 
+/** Looks for `TOPIC-value` in the default context, and then in the others. */
 async function findValueSubject(registry: SchemaReader, topic: string): Promise<ValueSubject | null> {
-  const latest = await findSubject(registry, `${topic}-value`);
-  return latest && { registry, latest };
+  const name = `${topic}-value`;
+  const latest = await unlessNotFound(registry.version(name));
+  if (latest !== null) return { registry, latest };
+  const listed = await unlessUnsupported(registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name }));
+  const subject = listed?.find((each) => splitSubject(each).name === name);
+  return subject === undefined ? null : { registry, latest: await registry.version(subject) };
 }
