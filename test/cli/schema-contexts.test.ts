@@ -12,7 +12,10 @@ import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-const broker = await Broker.start({ topics: ['parts', 'pay', 'stg'], schemaRegistry: true });
+const broker = await Broker.start({
+  topics: ['parts', 'pay', 'stg', 'moved', 'plain', 'staged'],
+  schemaRegistry: true,
+});
 const directory = temporaryDirectory('schema-contexts');
 after(async () => {
   await broker.close();
@@ -83,16 +86,6 @@ test("a value is written only if its ID means the same schema to the topic's con
   assert.match(unknown, /schema 3, which is not a version of pay-value/);
   const bytes = JSON.stringify({ valueBase64: valueOf(1).toString('base64') });
   await produce('pay --json --schema-subject parts-value', bytes, 0);
-  const unregistered = `stg --schema-file ${file('stg.avsc', order('id'))}`;
-  for (const options of ['', ' --schema-context stage', ' --schema-subject stg-Order'])
-    assert.match(
-      await produce(unregistered + options, '{"id":1}'),
-      /stg has the subject :.staging:stg-value/,
-    );
-  assert.deepEqual(await registry.subjects({ subjectPrefix: ':*:stg' }), [
-    ':.staging:stg-value',
-    ':.twin:stg-value',
-  ]);
   assert.match(
     await produce('stg --schema-subject :.staging:other-value', '{"other":1}'),
     /not a version of stg/,
@@ -102,4 +95,34 @@ test("a value is written only if its ID means the same schema to the topic's con
   await replay('record stg -p 0 -o 0 --to parts --schema-context twin', '', 0);
   const lengths = ['parts', 'pay', 'stg'].map(async (topic) => (await broker.records(topic)).length);
   assert.deepEqual(await Promise.all(lengths), [2, 3, 2]);
+});
+
+test('a schema file gives a topic no subject in a second context', async () => {
+  const url = broker.schemaRegistryUrl;
+  const registry = new RegistryClient(httpRegistryTransport({ url }));
+  for (const subject of ['moved-value', ':.staging:moved-value', 'plain-value', ':.staging:staged-value'])
+    await registry.register(subject, { schemaType: 'AVRO', schema: order('id'), references: [] });
+  await registry.deleteSubject('moved-value');
+  const subjects = () => registry.subjects({ subjectPrefix: ':*:' });
+  const before = await subjects();
+  const path = file('price.avsc', order('price'));
+  const staging = `${url.replace(/\/$/, '')}/contexts/.staging`;
+  for (const [options, registryUrl] of [
+    [`moved --schema-file ${path}`, url],
+    [`staged --schema-file ${path} --schema-context stage`, url],
+    [`staged --schema-file ${path} --schema-subject staged-Order`, url],
+    [`staged -K | --key-schema-file ${path}`, url],
+    [`plain --schema-file ${path} --force`, staging],
+  ] as const)
+    assert.match(
+      (await odradek(`produce ${options}`, '', 2, registryUrl)).stderr,
+      /could misread its records/,
+    );
+  assert.deepEqual(await subjects(), before);
+  await odradek(
+    `produce staged --schema-file ${path} --schema-subject staged-Order`,
+    '{"price":1}',
+    0,
+    staging,
+  );
 });

@@ -6,16 +6,16 @@ import {
   qualify,
   splitSubject,
 } from '../../schema/subjects.ts';
-import type { Part } from '../../topic-data/codec/formats.ts';
 import { chosenContext, isSubjectOf } from '../../topic-data/codec/schema-choice.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
+import { PARTS } from '../../topic-data/write/file/record-template.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import type { SchemaChoice } from '../produce/schema-options.ts';
 import { parseVersion, readSchema } from './schema-file.ts';
 
 interface Target {
   readonly topic: string;
-  readonly part: Part;
+  readonly registryUrl: string | null;
 }
 
 /** Interprets the schema options of `odradek produce`, and registers a schema that is given as a file. */
@@ -38,23 +38,27 @@ export async function encoderSpecOf(
 }
 
 /**
- * A topic's first subject in a second context can change what the IDs in its records mean.
+ * A new subject of a topic that has any in another context can change what the IDs in its records mean.
  * @throws UsageError
  */
 async function requireSameContext(
   registry: RegistryClient,
   subject: string,
-  { topic, part }: Target,
+  { topic, registryUrl }: Target,
 ): Promise<void> {
-  const isOwn = (each: string): boolean => isSubjectOf(splitSubject(each).name, topic, part);
+  const isOwn = (each: string): boolean =>
+    PARTS.some((part) => isSubjectOf(splitSubject(each).name, topic, part));
   if (!isOwn(subject) || (await unlessNotFound(registry.version(subject))) !== null) return;
+  // The registry applies the context in its URL to an unqualified subject, but not to this listing.
+  const urlContext = chosenContext(/\/contexts\/([^/,]+)/.exec(registryUrl ?? '')?.[1], undefined);
+  const target = qualify(subject, urlContext ?? DEFAULT_CONTEXT);
   const subjectPrefix = `${CONTEXT_WILDCARD}${topic}-`;
-  const own = ((await unlessUnsupported(registry.subjects({ subjectPrefix, deleted: true }))) ?? []).filter(
-    isOwn,
-  );
-  if (own.length === 0 || own.some((each) => contextOf(each) === contextOf(subject))) return;
+  const listed = await unlessUnsupported(registry.subjects({ subjectPrefix, deleted: true }));
+  const other = listed?.find((each) => isOwn(each) && contextOf(each) !== contextOf(target));
+  if (other === undefined) return;
   throw new UsageError(
-    `${topic} has the subject ${own[0]}, so registering ${subject} in another context could make consumers misread ` +
-      'its records; choose the same context, or register the schema with "odradek schemas register" first',
+    `${topic} has the subject ${other} in context "${contextOf(other)}", so consumers could misread its records ` +
+      `if ${target} were registered; select that context with --schema-context, or accept the risk and use ` +
+      '"odradek schemas register"',
   );
 }

@@ -7,7 +7,7 @@ import type { FileRecord, PartEncodings } from '../../topic-data/write/file/reco
 import { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
 import type { SchemaChoices, SchemaFlags } from '../produce/schema-options.ts';
 import { encoderSpecOf } from './encoder-spec.ts';
-import { connectRegistry } from './registry-connection.ts';
+import { connectRegistry, registrySetting } from './registry-connection.ts';
 import { topicCodecs } from './topic-codecs.ts';
 
 export interface RecordEncoder {
@@ -28,7 +28,10 @@ export async function createRecordEncoder(
     const choice = choices[part];
     const encoding = flags[`${part}Format`];
     if (choice === null) return encoding === undefined ? undefined : { encoding };
-    const spec = await encoderSpecOf(connectRegistry(flags), choice, { topic: choices.topic, part });
+    const spec = await encoderSpecOf(connectRegistry(flags), choice, {
+      topic: choices.topic,
+      registryUrl: registrySetting(flags),
+    });
     // A missing schema is reported before any input is read.
     await codec.encoder(part, spec);
     return spec;
