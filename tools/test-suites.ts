@@ -63,7 +63,7 @@ const SYSTEM_FULL_ONLY = [
   'test/cli/scenarios/reassignments.test.ts',
   // Slow, and no stored data depends on what they check.
   'test/cli/{aliases,client-files,completion,health,kafka-scripts,profile,progress}.test.ts',
-  'test/gateway/{gateway-limits,hosting,records-cluster,registry-analysis}.test.ts',
+  'test/gateway/{gateway-limits,hosting,registry-analysis}.test.ts',
   'test/gateway/{records-finding,records-paging,tiered-topics}.test.ts',
   'test/cluster/throttled-replicas.test.ts',
   'src/io/node/tls/network.test.ts',

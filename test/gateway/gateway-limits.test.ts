@@ -142,7 +142,8 @@ test('partitions can be added to a topic on which only Describe is denied', asyn
   ];
   await api('POST', '/topics', { name: 'blind', partitionCount: 1 }, NODE);
   await api('POST', '/acls', { acls }, NODE);
-  const response = await fetch(`${broker.consoleUrl}api/v1/topics/blind/partitions`, {
+  // The safety checks cannot run without Describe.
+  const response = await fetch(`${broker.consoleUrl}api/v1/topics/blind/partitions?force=true`, {
     method: 'POST',
     headers: { ...bob, 'content-type': 'application/json' },
     // Only a large body is authorized early.

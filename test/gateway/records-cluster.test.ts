@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test, type TestContext } from 'node:test';
 import { z } from 'zod';
+import { REPLAY_TOPIC } from '../../src/base/replay-topic.ts';
 import { type AclBinding, AclPattern, createAcls, deleteAcls } from '../../src/client/admin/acls.ts';
 import { electLeaders } from '../../src/client/admin/elections.ts';
 import { Empty } from '../../src/gateway/api/common.ts';
@@ -154,7 +155,7 @@ test('reads continue after a leader change, and report an offline partition unti
   ]);
 });
 
-test('a copy writes each record once while its leaders and both of its coordinators change', async () => {
+test('a copy writes each record once while its leaders, including that of its position, and its coordinator change', async () => {
   for (const topic of ['moving', 'moved']) await fixture.createTopic(topic, 3, {}, 3);
   const records = Array.from({ length: 900 }, (_, i) => ({ partition: i % 3, value: String(i) }));
   await fixture.write('moving', records);
@@ -164,12 +165,12 @@ test('a copy writes each record once while its leaders and both of its coordinat
     return ReplayReport.parse(JSON.parse(lines.trimEnd().split('\n').at(-1) ?? ''));
   };
   // Each node leads a partition of both topics. It is killed while a request to it is on the way.
-  for (const [api, topic] of [
-    ['EndTxn', '__transaction_state'],
-    ['TxnOffsetCommit', '__consumer_offsets'],
+  for (const [api, topic, filter] of [
+    ['EndTxn', '__transaction_state', {}],
+    ['Produce', REPLAY_TOPIC, { topic: REPLAY_TOPIC }],
   ] as const) {
-    cluster.failNext(api, { includeInternal: true, delayMs: 1 });
-    const held = cluster.failNext(api, { includeInternal: true, delayMs: 500 });
+    cluster.failNext(api, { ...filter, includeInternal: true, delayMs: 1 });
+    const held = cluster.failNext(api, { ...filter, includeInternal: true, delayMs: 500 });
     const report = copy({ recordsPerSecond: 600, again: true });
     await eventually(`a ${api} request is held`, () => held.struck > 0, WAIT);
     const leader = (await fixture.admin.describeTopics([topic]))[0]?.partitions[0]?.leader;
@@ -180,7 +181,7 @@ test('a copy writes each record once while its leaders and both of its coordinat
     await eventually(
       'the node is in sync again',
       async () =>
-        (await fixture.admin.describeTopics([topic, '__consumer_offsets', 'moved'])).every(({ partitions }) =>
+        (await fixture.admin.describeTopics([topic, REPLAY_TOPIC, 'moved'])).every(({ partitions }) =>
           partitions.every(({ isr }) => isr.length === 3),
         ),
       WAIT,
