@@ -13,7 +13,7 @@ import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const broker = await Broker.start({
-  topics: ['parts', 'pay', 'stg', 'moved', 'plain', 'staged'],
+  topics: ['parts', 'pay', 'stg', 'moved', 'both', 'plain', 'staged'],
   schemaRegistry: true,
 });
 const directory = temporaryDirectory('schema-contexts');
@@ -97,10 +97,12 @@ test("a value is written only if its ID means the same schema to the topic's con
   assert.deepEqual(await Promise.all(lengths), [2, 3, 2]);
 });
 
-test('a schema file gives a topic no subject in a second context', async () => {
+test('a schema file is not registered for a topic with a subject in another context', async () => {
   const url = broker.schemaRegistryUrl;
   const registry = new RegistryClient(httpRegistryTransport({ url }));
   for (const subject of ['moved-value', ':.staging:moved-value', 'plain-value', ':.staging:staged-value'])
+    await registry.register(subject, { schemaType: 'AVRO', schema: order('id'), references: [] });
+  for (const subject of ['both-value', ':.staging:both-value'])
     await registry.register(subject, { schemaType: 'AVRO', schema: order('id'), references: [] });
   await registry.deleteSubject('moved-value');
   const subjects = () => registry.subjects({ subjectPrefix: ':*:' });
@@ -111,6 +113,8 @@ test('a schema file gives a topic no subject in a second context', async () => {
     [`moved --schema-file ${path}`, url],
     [`staged --schema-file ${path} --schema-context stage`, url],
     [`staged --schema-file ${path} --schema-subject staged-Order`, url],
+    [`staged -K | --key-schema-file ${path} --key-schema-subject com.example.Key`, url],
+    [`both --schema-file ${path}`, url],
     [`staged -K | --key-schema-file ${path}`, url],
     [`plain --schema-file ${path} --force`, staging],
   ] as const)

@@ -38,7 +38,7 @@ export async function encoderSpecOf(
 }
 
 /**
- * A new subject of a topic that has any in another context can change what the IDs in its records mean.
+ * A new schema for a topic with subjects in another context can change what the IDs in its records mean.
  * @throws UsageError
  */
 async function requireSameContext(
@@ -48,7 +48,6 @@ async function requireSameContext(
 ): Promise<void> {
   const isOwn = (each: string): boolean =>
     PARTS.some((part) => isSubjectOf(splitSubject(each).name, topic, part));
-  if (!isOwn(subject) || (await unlessNotFound(registry.version(subject))) !== null) return;
   // The registry applies the context in its URL to an unqualified subject, but not to this listing.
   const urlContext = chosenContext(/\/contexts\/([^/,]+)/.exec(registryUrl ?? '')?.[1], undefined);
   const target = qualify(subject, urlContext ?? DEFAULT_CONTEXT);
