@@ -15,7 +15,7 @@ import { Authenticator, clientOptionsFor } from './auth/authenticator.ts';
 import type { GatewayPorts } from './auth/caller.ts';
 import { AuthorizingRegistryClient } from './auth/registry-acls.ts';
 import type { BindAddress, ExternalRegistryConfig, GatewayConfig, GatewayUrls } from './config.ts';
-import { httpRegistryTransport } from './http-registry-transport.ts';
+import { contextOfUrl, httpRegistryTransport } from './http-registry-transport.ts';
 import { ByteBudget } from './http/byte-budget.ts';
 import { createConsoleApp } from './http/console-app.ts';
 import { type App, serveApp } from './http/exchange.ts';
@@ -121,17 +121,21 @@ function externalRegistryClients(
   lifetime: Lifetime,
 ): (identity: Identity) => RegistryClient {
   const shared = httpRegistryTransport({ url, authorization, ca });
+  const context = contextOfUrl(url);
   if (inheritsCredentials) {
     // Credentials in the URL would apply to every user who signed in with a certificate.
     const bareUrl = Object.assign(new URL(url), { username: '', password: '' }).href;
     return ({ credentials }) =>
       new RegistryClient(
         httpRegistryTransport({ url: bareUrl, authorization: formatAuthorization(credentials), ca }),
+        context,
       );
   }
   const acls = new RegistryAccessControl(lifetime);
   return ({ caller, credentials }) =>
-    credentials === null ? new RegistryClient(shared) : new AuthorizingRegistryClient(shared, acls, caller);
+    credentials === null
+      ? new RegistryClient(shared, context)
+      : new AuthorizingRegistryClient(shared, acls, caller, context);
 }
 
 function explainListenError(error: unknown, name: string, address: BindAddress): unknown {

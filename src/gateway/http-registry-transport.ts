@@ -1,6 +1,8 @@
+import { unescape } from 'node:querystring';
 import { BrokerError } from '../base/broker-error.ts';
 import { sendHttpRequest } from '../io/node/http-client.ts';
 import { RegistryError, type RegistryTransport } from '../schema/registry-client.ts';
+import { contextName, DEFAULT_CONTEXT } from '../schema/subjects.ts';
 
 const TIMEOUT_MS = 30_000;
 const MAX_RESPONSE_BYTES = 128 * 1024 * 1024;
@@ -13,6 +15,12 @@ export interface HttpRegistryOptions {
   readonly authorization?: string | undefined;
   /** PEM certificates to trust in place of Node's defaults. */
   readonly ca?: string | readonly string[] | undefined;
+}
+
+/** Returns the context that a base URL selects by ending in `/contexts/NAME`. */
+export function contextOfUrl(url: string): string {
+  const name = /\/contexts\/([^/]+)\/?$/.exec(URL.parse(url)?.pathname ?? '')?.[1];
+  return name === undefined ? DEFAULT_CONTEXT : contextName(unescape(name));
 }
 
 /** @throws BrokerError `CONFIG_INVALID` if the URL is not an HTTP or HTTPS URL */

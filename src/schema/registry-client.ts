@@ -20,6 +20,9 @@ export type RegistryTransport = (
   body?: string,
 ) => Promise<{ readonly status: number; readonly body: string }>;
 
+/** Names the default context, but only to a registry that supports contexts. */
+const EXPLICIT_DEFAULT = ':.:';
+
 /** An error response of the registry. */
 export class RegistryError extends Error {
   override readonly name = 'RegistryError';
@@ -110,15 +113,18 @@ type WithOmissions<T extends Schema> = Omit<T, 'schemaType' | 'references'> & Pa
 /** The lookups that resolve subjects and schema IDs, which a copy of the registry's topic can answer too. */
 export type SchemaReader = Pick<
   RegistryClient,
-  'contexts' | 'subjects' | 'version' | 'schemaInContext' | 'versionsOfId' | 'idsOfGuid'
+  'urlContext' | 'contexts' | 'subjects' | 'version' | 'schemaInContext' | 'versionsOfId' | 'idsOfGuid'
 >;
 
 /** Every method throws `RegistryError`. A null subject selects the global setting. */
 export class RegistryClient {
+  /** The context that the base URL selects. The registry puts it in the place of the default context. */
+  readonly urlContext: string;
   readonly #transport: RegistryTransport;
 
-  constructor(transport: RegistryTransport) {
+  constructor(transport: RegistryTransport, urlContext: string = DEFAULT_CONTEXT) {
     this.#transport = transport;
+    this.urlContext = urlContext;
   }
 
   subjects(options: DeletedOption & { readonly subjectPrefix?: string } = {}): Promise<string[]> {
@@ -345,6 +351,24 @@ export class RegistryClient {
   }
 }
 
+/** Returns a reader whose default context is the registry's own, even if the URL selects another. */
+export function absoluteReader(registry: RegistryClient): SchemaReader {
+  if (registry.urlContext === DEFAULT_CONTEXT) return registry;
+  const spell = (context = DEFAULT_CONTEXT): string =>
+    context === DEFAULT_CONTEXT ? EXPLICIT_DEFAULT : context;
+  return {
+    urlContext: registry.urlContext,
+    contexts: () => registry.contexts(),
+    subjects: (options) => registry.subjects(options),
+    idsOfGuid: (guid) => registry.idsOfGuid(guid),
+    version: (subject, ...rest) =>
+      registry.version(subject.startsWith(':.') ? subject : EXPLICIT_DEFAULT + subject, ...rest),
+    schemaInContext: (id, context) => registry.schemaInContext(id, spell(context)),
+    versionsOfId: (id, options) =>
+      registry.versionsOfId(id, { ...options, context: spell(options?.context) }),
+  };
+}
+
 /** Returns null instead of throwing a `RegistryError` with status 404. */
 export async function unlessNotFound<T>(response: Promise<T>): Promise<T | null> {
   try {
@@ -367,7 +391,7 @@ export async function unlessUnsupported<T>(response: Promise<T>): Promise<T | nu
 
 /** The `subject` parameter that selects a context. */
 function contextParameter(context = DEFAULT_CONTEXT): string | undefined {
-  return joinSubject(context, '') || undefined;
+  return context === EXPLICIT_DEFAULT ? context : joinSubject(context, '') || undefined;
 }
 
 function subjectPath(subject: string): string {

@@ -26,6 +26,11 @@ export function contextOf(subject: string): string {
   return splitSubject(subject).context;
 }
 
+/** Accepts `name`, `.name` and `:.name:`. */
+export function contextName(text: string): string {
+  return `.${text.replace(/^:?\.?|:$/g, '')}`;
+}
+
 export function joinSubject(context: string, name: string): string {
   return context === DEFAULT_CONTEXT ? name : `:${context}:${name}`;
 }

@@ -9,11 +9,12 @@ import { Broker } from '../../src/index.ts';
 import { RegistryClient } from '../../src/schema/registry-client.ts';
 import { withSchemaId } from '../../src/topic-data/codec/framing.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { startTestGateway } from '../harness/gateway/in-process.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const broker = await Broker.start({
-  topics: ['parts', 'pay', 'stg', 'moved', 'both', 'plain', 'staged'],
+  topics: ['parts', 'pay', 'stg', 'moved', 'both', 'plain', 'staged', 'keyed', 'from', 'ids', 'twice'],
   schemaRegistry: true,
 });
 const directory = temporaryDirectory('schema-contexts');
@@ -129,4 +130,68 @@ test('a schema file is not registered for a topic with a subject in another cont
     0,
     staging,
   );
+});
+
+/** Registers `order(field)` with an ID that no other test uses. */
+async function importSchemas(id: number, fields: Record<string, string>): Promise<void> {
+  const registry = new RegistryClient(httpRegistryTransport({ url: broker.schemaRegistryUrl }));
+  for (const [subject, field] of Object.entries(fields)) {
+    await registry.setMode(subject, 'IMPORT', { force: true });
+    await registry.register(subject, { schemaType: 'AVRO', schema: order(field), references: [] }, { id });
+  }
+}
+
+test('keys are checked like values if the topic has a subject for them', async () => {
+  const url = broker.schemaRegistryUrl;
+  await importSchemas(100, { 'keyed-key': 'account', ':.staging:from-key': 'customer' });
+  await odradek('produce from -K | --key-schema --schema-context staging', '{"customer":8}|v', 0, url);
+  const edit = '--set-key {"customer":9}';
+  const ofStaging = /The key has schema 100 of context ".staging", but .* "\."/;
+  for (const [line, input, code, registryUrl, reason] of [
+    ['replay copy from --to keyed --yes', '', 1, url, ofStaging],
+    ['replay copy from --to keyed --yes', '', 1, '', ofStaging],
+    [`replay record from -p 0 -o 0 --to keyed ${edit} --yes`, '', 1, url, ofStaging],
+    ['produce keyed -K | --key-schema-subject :.staging:from-key', '{"customer":8}|v', 2, url, ofStaging],
+    ['produce keyed -K |', 'plain|v', 2, '', /has a key schema, .* use --key-schema/],
+  ] as const)
+    assert.match((await odradek(line, input, code, registryUrl)).stderr, reason);
+  assert.deepEqual(await broker.records('keyed'), []);
+
+  await odradek('produce keyed -K | --key-schema', '{"account":1}|v', 0, url);
+  await odradek('produce keyed', 'without a key', 0, url);
+  await odradek('produce keyed -K | --force', 'plain|v', 0, url);
+  await odradek('replay record keyed -p 0 -o 2 --set-value edited --yes', '', 0, url);
+  // This int64 starts with the ID 100.
+  await odradek('produce ids -K | --key-format int64', `${100 * 2 ** 24}|v`, 0, url);
+  assert.equal((await broker.records('keyed')).length, 4);
+});
+
+test("a context in the registry's URL is checked like --schema-context", async (t) => {
+  const url = broker.schemaRegistryUrl.replace(/\/$/, '');
+  await importSchemas(200, { 'twice-value': 'price', ':.staging:twice-value': 'qty' });
+  const staging = `${url}/contexts/.staging`;
+  const ofStaging = /has schema 200 of context ".staging", but .* "\."/;
+  for (const [options, registryUrl, reason] of [
+    ['--schema --schema-context staging', url, ofStaging],
+    ['--schema', staging, ofStaging],
+    ['--schema-id 200', `${url}/contexts/%3A.staging%3A/, ${url}/contexts/staging`, ofStaging],
+    ['--schema', `${url},${staging}`, /select different contexts/],
+  ] as const)
+    assert.match((await odradek(`produce twice ${options}`, '{"qty":7}', 2, registryUrl)).stderr, reason);
+
+  const gateway = await startTestGateway({
+    bootstrap: broker.bootstrapServers,
+    overrides: { externalRegistry: { url: staging, inheritsCredentials: false } },
+  });
+  t.after(() => gateway.close());
+  const records = [{ value: { encoding: 'schema', data: '{"qty":7}' } }];
+  const { body } = await gateway.api('POST', '/topics/twice/records', { records });
+  assert.match(body.error.message, ofStaging);
+  assert.deepEqual(await broker.records('twice'), []);
+
+  await importSchemas(201, { ':.staging:twice-value': 'count' });
+  for (const options of ['--schema', '--schema-id 201'])
+    await odradek(`produce twice ${options}`, '{"count":7}', 0, staging);
+  const { stdout } = await odradek('consume twice --from-beginning --decode', '', 0, staging);
+  assert.equal(stdout, '{"count":7}\n'.repeat(2));
 });

@@ -19,7 +19,7 @@ import { Broker } from '../../src/index.ts';
 import { RegistryClient, type Schema, unlessNotFound } from '../../src/schema/registry-client.ts';
 import { withSchemaId } from '../../src/topic-data/codec/framing.ts';
 import { describeTopic, TopicReader } from '../../src/topic-data/scan/topic-reader.ts';
-import { ValueSchemaCheck } from '../../src/topic-data/write/value-schema.ts';
+import { SchemaCheck } from '../../src/topic-data/write/schema-check.ts';
 import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { realPorts } from '../harness/clients/real-ports.ts';
 import { ApiCalls } from '../harness/gateway/api-calls.ts';
@@ -126,14 +126,14 @@ test("a value is written only with a version of its topic's subject", async () =
   const valid = [byId(shared), byId(deleted), byId(named), await byGuid(shared)];
   const invalid = [byId(foreign), byId(999_999), await byGuid(foreign)];
 
-  const check = new ValueSchemaCheck('paid', () => Promise.resolve(registry), null);
+  const check = new SchemaCheck('paid', () => Promise.resolve(registry), {});
   const outgoing = (record: (typeof invalid)[number]) => ({ topic: 'paid', key: null, ...record });
   assert.equal(await check.findMismatch(valid.map(outgoing)), null);
   requests = 0;
   for (const record of valid) assert.equal(check.check(outgoing(record)), null);
   assert.equal(requests, 0);
   for (const record of invalid)
-    assert.match((await check.check(outgoing(record))) ?? '', /not a version of paid-value/);
+    assert.match((await check.check(outgoing(record)))?.reason ?? '', /not a version of paid-value/);
 
   for (const topic of ['sales', 'paid', 'untyped']) await broker.createTopic(topic);
   await broker.produce('sales', [...valid, ...invalid]);
@@ -306,7 +306,7 @@ test("the registry's topic shows the same subjects as the registry", async (t) =
     assert.equal((await call(method, path, body)).status, 200, path);
     const reader = new TopicReader(cluster, await describeTopic(cluster, '_schemas', 30_000), options);
     const { status } = await call('GET', '/subjects/s/versions/latest');
-    const stored = await readStoredSchemas(reader, 's');
+    const stored = await readStoredSchemas(reader, ['s']);
     assert.deepEqual(
       [stored !== null && (await unlessNotFound(stored.version('s'))) !== null, status === 200],
       [exists, exists],

@@ -73,7 +73,7 @@ test('a client that reads the topic itself ignores a stale deletion', async (t) 
     retryMs: 10_000,
     signal: t.signal,
   });
-  const stored = await readStoredSchemas(reader, 'a');
+  const stored = await readStoredSchemas(reader, ['a']);
   assert.equal((await stored?.version('a', 1))?.schema, FIRST);
 });
 

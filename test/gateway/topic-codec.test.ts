@@ -12,7 +12,7 @@ import { lossOf } from '../../src/topic-data/codec/round-trip.ts';
 import { SchemaEpoch } from '../../src/topic-data/codec/schema-epoch.ts';
 import { LOOKUP_TTL_MS, MAX_UNKNOWN_IDS } from '../../src/topic-data/codec/schema-index.ts';
 import { TopicCodec } from '../../src/topic-data/codec/topic-codec.ts';
-import { ValueSchemaCheck } from '../../src/topic-data/write/value-schema.ts';
+import { SchemaCheck } from '../../src/topic-data/write/schema-check.ts';
 import { ManualClock } from '../broker/helpers/manual-clock.ts';
 import { basicAuth, startTestGateway } from '../harness/gateway/in-process.ts';
 import { TailClient, valuesOf } from '../harness/gateway/records.ts';
@@ -129,14 +129,30 @@ test("a registry that does not list its contexts still has a value's own one che
   );
   const check = (topic: string) => {
     const record = { topic, key: null, value: tagged(1, '02'), headers: [] };
-    return new ValueSchemaCheck(topic, async () => unlisting, null).check({
+    return new SchemaCheck(topic, async () => unlisting, {}).check({
       ...record,
-      valueContext: '.staging',
-      isSchemaNamed: true,
+      schemas: { value: { context: '.staging', isNamed: true } },
     });
   };
-  assert.match(String(await check('refunds')), /has schema 1 of context ".staging"/);
+  assert.match((await check('refunds'))?.reason ?? '', /has schema 1 of context ".staging"/);
   assert.equal(await check('sensors'), null);
+});
+
+test('a user who may read only one context can write its values, with plain keys', async () => {
+  const tenant = new RegistryClient((method, path, ...rest) =>
+    /^\/subjects\/\w|^\/schemas\/ids\/\d+$/.test(path)
+      ? Promise.reject(new RegistryError(403, 403, 'denied'))
+      : transport(method, path, ...rest),
+  );
+  const check = (topic: string, value: Buffer) =>
+    new SchemaCheck(topic, async () => tenant, { schemaContext: 'staging' }).check({
+      topic,
+      key: Buffer.from('plain'),
+      value,
+      headers: [],
+    });
+  assert.equal(await check('sensors', tagged(1, '02')), null);
+  assert.match((await check('refunds', Buffer.from('plain')))?.reason ?? '', /unknown whether .* denied/);
 });
 
 test('an ambiguous ID is an error until a context, a subject or a dead-letter header settles it', async () => {

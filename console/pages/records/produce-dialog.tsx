@@ -86,7 +86,7 @@ function ProduceForm(props: ProduceDialogProps & { readonly formats: Query<Topic
         </Notice>
       )}
       {(bypassesSchema || force !== undefined) && (
-        <Checkbox label="Allow a value without a schema" checked={force ?? false} onChange={setForce} />
+        <Checkbox label="Skip the schema check" checked={force ?? false} onChange={setForce} />
       )}
       <HeadersEditor headers={headers} onChange={setHeaders} />
       <Select

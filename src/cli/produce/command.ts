@@ -39,9 +39,9 @@ Schemas:
   valueSchemaId of a line is ignored.
 
   If the registry has the subject TOPIC-value, a value needs --force unless it
-  uses one of its versions or the schema that an option names. It also does if a
-  registry is configured but cannot be asked. Without one, the subject is looked
-  up in the cluster's registry topic.`;
+  uses one of its versions or the schema that an option names. The same goes for
+  keys and TOPIC-key, and for a configured registry that cannot be asked.
+  Without one, the subjects are looked up in the cluster's registry topic.`;
 
 export function produceCommand(): Command {
   const command = withConnectionOptions(
@@ -80,7 +80,7 @@ export function produceCommand(): Command {
       '--transaction-duration <duration>',
       'how long each transaction stays open before it is committed (default: 10s)',
     )
-    .option('--force', "write values that lack the topic's schema")
+    .option('--force', "write keys and values that lack the topic's schema")
     .addHelpText('after', TRANSACTION_HELP)
     .addHelpText('after', SCHEMA_HELP)
     .addHelpText('after', JSON_HELP)

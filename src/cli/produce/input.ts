@@ -4,7 +4,7 @@ import { type InputSource, inputSource } from '../../io/process/streams.ts';
 import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import type { Clock } from '../../io/clock.ts';
 import { rejectionOf, WriteRefusal } from '../../topic-data/write/destination.ts';
-import type { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
+import type { SchemaCheck } from '../../topic-data/write/schema-check.ts';
 import type { TargetTopic } from './target-topic.ts';
 import { showProgress } from '../output/progress.ts';
 import { InvalidLineError } from '../../topic-data/write/file/invalid-line-error.ts';
@@ -14,6 +14,8 @@ import {
   RecordReader,
 } from '../../topic-data/write/file/record-reader.ts';
 import { type FileRecord, PARTS, type RecordTemplate } from '../../topic-data/write/file/record-template.ts';
+
+const SCHEMA_OPTIONS = { key: '--key-schema', value: '--schema' } as const;
 
 /** Invalid input. The message includes the location and the reason. */
 export class InputError extends Error {
@@ -33,7 +35,7 @@ interface InputOptions {
   /** Null unless an option selects a schema or a format. */
   readonly encoder: RecordEncoder | null;
   /** Null with `--force`. */
-  readonly schemaCheck: ValueSchemaCheck | null;
+  readonly schemaCheck: SchemaCheck | null;
   readonly target: TargetTopic;
   readonly clock: Clock;
   readonly abortSignal: AbortSignal;
@@ -113,7 +115,7 @@ export class Input {
     const { encoder } = this.#options;
     const part = PARTS.find((each) => record.encodings?.[each] && !encoder?.encodings[each]);
     if (encoder !== null && part === undefined) return encoder.encode(record);
-    const option = part === 'key' ? '--key-schema' : '--schema';
+    const option = SCHEMA_OPTIONS[part ?? 'value'];
     throw new InvalidLineError(
       `has a decoded ${part}; encode it with ${option}, or use "odradek replay import"`,
     );
@@ -181,7 +183,7 @@ export class Input {
   async #checkSchema(records: readonly InputRecord[], beforeWriting: boolean): Promise<void> {
     const mismatch = await this.#options.schemaCheck?.findMismatch(records.map(({ record }) => record));
     if (!mismatch) return;
-    const reason = `${mismatch.reason}; use --schema to encode it with the topic's schema, or --force to write it anyway`;
+    const reason = `${mismatch.reason}; use ${SCHEMA_OPTIONS[mismatch.part]} to encode it with the topic's schema, or --force to write it anyway`;
     throw unwritable(records[mismatch.index]?.lineNumber ?? null, reason, beforeWriting);
   }
 

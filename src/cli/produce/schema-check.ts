@@ -1,12 +1,11 @@
-/** Chooses where `produce` and `replay` look up the value schema of a topic. */
+/** Chooses where `produce` and `replay` look up the schemas of a topic. */
 import { ErrorCode } from '../../base/errors.ts';
 import { BROKER_TIMEOUT_MS } from '../../client/admin/best-effort-admin.ts';
 import { findRegistryTopic } from '../../client/admin/safety/registry-topic.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { Cluster } from '../../client/cluster.ts';
-import type { SchemaReader } from '../../schema/registry-client.ts';
-import { chosenContext } from '../../topic-data/codec/schema-choice.ts';
-import { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
+import { absoluteReader, type SchemaReader } from '../../schema/registry-client.ts';
+import { SchemaCheck } from '../../topic-data/write/schema-check.ts';
 import type { DecodingFlags } from '../schemas/codec-options.ts';
 import { connectRegistry, NO_REGISTRY, registrySetting } from '../schemas/registry-connection.ts';
 import { printWarning } from '../schemas/warning.ts';
@@ -16,14 +15,13 @@ import type { Session } from '../session.ts';
  * Unless a registry is named, the cluster's own registry topic decides, because the default address would
  * miss a registry that has another port or uses TLS. Sends no request.
  */
-export function createSchemaCheck(session: Session, topic: string, flags: DecodingFlags): ValueSchemaCheck {
+export function createSchemaCheck(session: Session, topic: string, flags: DecodingFlags): SchemaCheck {
   const setting = registrySetting(flags);
-  const context = chosenContext(flags.schemaContext, flags.valueSubject);
   const openRegistry = async (): Promise<SchemaReader | null> => {
     if (setting === null) return await readRegistryTopic(session, topic);
-    return setting === NO_REGISTRY ? null : connectRegistry(flags);
+    return setting === NO_REGISTRY ? null : absoluteReader(connectRegistry(flags));
   };
-  return new ValueSchemaCheck(topic, openRegistry, context);
+  return new SchemaCheck(topic, openRegistry, flags);
 }
 
 async function readRegistryTopic(session: Session, topic: string): Promise<SchemaReader | null> {
@@ -40,12 +38,12 @@ async function readRegistryTopic(session: Session, topic: string): Promise<Schem
       retryMs,
       signal: new AbortController().signal,
     });
-    return await readStoredSchemas(reader, `${topic}-value`);
+    return await readStoredSchemas(reader, [`${topic}-key`, `${topic}-value`]);
   } catch (error) {
     if (!(error instanceof ClientError && error.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED))
       throw error;
     printWarning(
-      `Cannot check whether ${topic} has a value schema without Read on ${registryTopic}; use --schema-registry-url`,
+      `Cannot check whether ${topic} has a schema without Read on ${registryTopic}; use --schema-registry-url`,
     );
     return null;
   } finally {

@@ -8,18 +8,21 @@ import { planScan } from '../../topic-data/scan/read-plan.ts';
 import type { TopicReader } from '../../topic-data/scan/topic-reader.ts';
 
 /**
- * Returns a snapshot, or null if no context has ever had the subject, because writing to a topic without one
- * should not wait for the registry's code to load and parse.
- * @param subject unqualified
+ * Returns a snapshot, or null if no context has ever had one of the subjects, because writing to a topic
+ * without one should not wait for the registry's code to load and parse.
+ * @param subjects unqualified
  * @throws ClientError
  */
-export async function readStoredSchemas(reader: TopicReader, subject: string): Promise<SchemaReader | null> {
+export async function readStoredSchemas(
+  reader: TopicReader,
+  subjects: readonly string[],
+): Promise<SchemaReader | null> {
   const records: LogRecord[] = [];
   const scan = new RangeScan(reader, await planScan(reader, { order: 'by-partition' }), null);
   for await (const record of scan.records()) if (record) records.push(record);
   const [error] = scan.errors.values();
   if (error !== undefined) throw error;
-  const spellings = [`"${subject}"`, `:${subject}"`];
+  const spellings = subjects.flatMap((subject) => [`"${subject}"`, `:${subject}"`]);
   if (!records.some(({ bytes }) => spellings.some((spelling) => bytes.includes(spelling)))) return null;
   const { RegistryState } = await import('../../gateway/registry/state/registry-state.ts');
   const { expectedOffsetOf } = await import('../../gateway/registry/store/schemas-partition.ts');
@@ -38,6 +41,7 @@ function readerOf(state: RegistryState): SchemaReader {
       ? Promise.reject(new RegistryError(404, RegistryErrorCode.SCHEMA_NOT_FOUND, `${name} not found`))
       : Promise.resolve(entry);
   return {
+    urlContext: DEFAULT_CONTEXT,
     contexts: () => Promise.resolve(state.contexts()),
     subjects: ({ subjectPrefix = '', deleted } = {}) =>
       Promise.resolve(

@@ -59,7 +59,7 @@ function recordCommand(): Command {
     .addOption(new Option('--tombstone', 'replace the value with null').conflicts('setValue'))
     .option('--set-header <name=value>', 'add or replace a header (repeatable)', collectValues)
     .option('--remove-header <name>', 'remove a header (repeatable)', collectValues)
-    .option('--force', "write an edit that loses data, or a value without the destination's schema");
+    .option('--force', "write an edit that loses data, or a record without the destination's schema");
   return withDecodingOptions(command).action(resend);
 }
 
@@ -70,7 +70,7 @@ function copyCommand(): Command {
     .requiredOption('--to <topic>', 'destination topic')
     .option(
       '--force',
-      "write values without the destination's schema, or leave records out of a compacted topic",
+      "write records without the destination's schema, or leave records out of a compacted topic",
     );
   return withRangeOptions(command).action(copy);
 }
@@ -103,7 +103,7 @@ function deadLettersCommand(): Command {
     )
     .argument('<topic>', 'dead-letter topic')
     .option('--to <topic>', 'destination topic (default: the source of each record)')
-    .option('--force', 'write values that do not use the schema of --to');
+    .option('--force', 'write keys and values that do not use the schema of --to');
   return withRangeOptions(command).action(replayDeadLetters);
 }
 

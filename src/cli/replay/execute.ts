@@ -8,7 +8,7 @@ import { openReplay, type Replay, type ReplayJob } from '../../topic-data/write/
 import type { ReplayChoices } from '../../topic-data/write/replay/options.ts';
 import type { ReplayProgress } from '../../topic-data/write/replay/preview.ts';
 import type { ReplayCheckpoint, ReplayReport } from '../../topic-data/write/replay/run.ts';
-import type { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
+import type { SchemaCheck } from '../../topic-data/write/schema-check.ts';
 import { type ConfirmationFlags, parseChoice, parseInteger, UsageError } from '../command-options.ts';
 import { showProgress } from '../output/progress.ts';
 import { CODECS } from '../produce/produce.ts';
@@ -38,7 +38,7 @@ export async function executeReplay(job: ReplayJob, flags: ReplayFlags): Promise
   await withSession(flags, async (session) => {
     const codecOf = (topic: string): TopicCodec => onDemandCodec(topic, flags, session.ports.clock);
     const stop = new AbortController();
-    const schemaCheckOf = (topic: string): ValueSchemaCheck => createSchemaCheck(session, topic, flags);
+    const schemaCheckOf = (topic: string): SchemaCheck => createSchemaCheck(session, topic, flags);
     const clients = { ...session, codecOf, schemaCheckOf, stopSignal: stop.signal };
     const replay = await openReplay(job, options, clients).catch(throwAsUsageError);
     try {

@@ -13,16 +13,11 @@ import { parseInteger, UsageError } from '../command-options.ts';
 import type { SchemaChoice } from '../produce/schema-options.ts';
 import { parseVersion, readSchema } from './schema-file.ts';
 
-interface Target {
-  readonly topic: string;
-  readonly registryUrl: string | null;
-}
-
 /** Interprets the schema options of `odradek produce`, and registers a schema that is given as a file. */
 export async function encoderSpecOf(
   registry: RegistryClient,
   choice: SchemaChoice,
-  target: Target,
+  topic: string,
 ): Promise<EncoderSpec> {
   const { version = 'latest', id, file, message } = choice;
   const subject = qualify(choice.subject, chosenContext(choice.context, undefined) ?? DEFAULT_CONTEXT);
@@ -32,7 +27,7 @@ export async function encoderSpecOf(
   const schema = await readSchema(file, {});
   // Unlike registering, the lookup works for a read-only user or registry.
   const existing = await unlessNotFound(registry.lookUp(subject, schema));
-  if (existing === null) await requireSameContext(registry, subject, target);
+  if (existing === null) await requireSameContext(registry, subject, topic);
   const schemaId = existing?.id ?? (await registry.register(subject, schema));
   return { ...spec, schemaId, schemaContext: contextOf(subject) };
 }
@@ -41,16 +36,11 @@ export async function encoderSpecOf(
  * A new schema for a topic with subjects in another context can change what the IDs in its records mean.
  * @throws UsageError
  */
-async function requireSameContext(
-  registry: RegistryClient,
-  subject: string,
-  { topic, registryUrl }: Target,
-): Promise<void> {
+async function requireSameContext(registry: RegistryClient, subject: string, topic: string): Promise<void> {
   const isOwn = (each: string): boolean =>
     PARTS.some((part) => isSubjectOf(splitSubject(each).name, topic, part));
   // The registry applies the context in its URL to an unqualified subject, but not to this listing.
-  const urlContext = chosenContext(/\/contexts\/([^/,]+)/.exec(registryUrl ?? '')?.[1], undefined);
-  const target = qualify(subject, urlContext ?? DEFAULT_CONTEXT);
+  const target = qualify(subject, registry.urlContext);
   const subjectPrefix = `${CONTEXT_WILDCARD}${topic}-`;
   const listed = await unlessUnsupported(registry.subjects({ subjectPrefix, deleted: true }));
   const other = listed?.find((each) => isOwn(each) && contextOf(each) !== contextOf(target));

@@ -1,19 +1,19 @@
 /** Encodes the input of `odradek produce` with registered schemas or plain formats. */
 import type { Part } from '../../topic-data/codec/formats.ts';
 import { frameOf } from '../../topic-data/codec/framing.ts';
-import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
+import type { Encoder, EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
 import { encodeRecord } from '../../topic-data/write/file/encode-record.ts';
-import type { FileRecord, PartEncodings } from '../../topic-data/write/file/record-template.ts';
-import { ValueSchemaCheck } from '../../topic-data/write/value-schema.ts';
+import { type FileRecord, type PartEncodings, PARTS } from '../../topic-data/write/file/record-template.ts';
+import { SchemaCheck } from '../../topic-data/write/schema-check.ts';
 import type { SchemaChoices, SchemaFlags } from '../produce/schema-options.ts';
 import { encoderSpecOf } from './encoder-spec.ts';
-import { connectRegistry, registrySetting } from './registry-connection.ts';
+import { connectRegistry } from './registry-connection.ts';
 import { topicCodecs } from './topic-codecs.ts';
 
 export interface RecordEncoder {
   readonly encodings: PartEncodings;
-  /** Uses the encoder's registry. Null unless an option selects a schema for values. */
-  readonly schemaCheck: ValueSchemaCheck | null;
+  /** Uses the encoder's registry. Null unless an option selects a schema. */
+  readonly schemaCheck: SchemaCheck | null;
   /** @throws InvalidLineError */
   encode(record: FileRecord): Promise<FileRecord>;
 }
@@ -24,29 +24,29 @@ export async function createRecordEncoder(
   choices: SchemaChoices,
 ): Promise<RecordEncoder> {
   const codec = topicCodecs(flags, (choices.key ?? choices.value) !== null)(choices.topic);
+  const named: Partial<Record<Part, Encoder>> = {};
   const load = async (part: Part): Promise<EncoderSpec | undefined> => {
     const choice = choices[part];
     const encoding = flags[`${part}Format`];
     if (choice === null) return encoding === undefined ? undefined : { encoding };
-    const spec = await encoderSpecOf(connectRegistry(flags), choice, {
-      topic: choices.topic,
-      registryUrl: registrySetting(flags),
-    });
+    const spec = await encoderSpecOf(connectRegistry(flags), choice, choices.topic);
     // A missing schema is reported before any input is read.
-    await codec.encoder(part, spec);
+    named[part] = await codec.encoder(part, spec);
     return spec;
   };
-  const [key, value] = [await load('key'), await load('value')];
-  const named = value?.encoding === 'schema' ? await codec.encoder('value', value) : null;
   return {
-    encodings: { key, value },
-    schemaCheck: named === null ? null : ValueSchemaCheck.of(codec),
+    encodings: { key: await load('key'), value: await load('value') },
+    schemaCheck: codec.registry === null ? null : SchemaCheck.of(codec),
     async encode(record) {
       const encoded = await encodeRecord(record, codec);
-      if (named === null) return encoded;
-      // An export gives a value as bytes if JSON would lose some of it.
-      const isNamed = encoded.valueContext !== undefined || frameOf(encoded, 'value')?.tag === named.schemaId;
-      return isNamed ? { ...encoded, valueContext: named.schemaContext, isSchemaNamed: true } : encoded;
+      const { schemas } = encoded;
+      for (const part of PARTS) {
+        const { schemaId, schemaContext: context } = named[part] ?? {};
+        // An export gives a key or value as bytes if JSON would lose some of it.
+        if (context !== undefined && (schemas[part] || frameOf(encoded, part)?.tag === schemaId))
+          schemas[part] = { context, isNamed: true };
+      }
+      return encoded;
     },
   };
 }

@@ -3,7 +3,7 @@ import { JaasError, parseJaasEntry } from '../../config/sources/jaas-parser.ts';
 import { resolveProperties } from '../../config/sources/providers.ts';
 import { checkClientVariables } from '../../config/validation/unresolved-variables.ts';
 import { isLoopback } from '../../config/validation/unauthenticated-listeners.ts';
-import { httpRegistryTransport } from '../../gateway/http-registry-transport.ts';
+import { contextOfUrl, httpRegistryTransport } from '../../gateway/http-registry-transport.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { UNTRUSTED_CODES } from '../../io/node/tls/handshake-errors.ts';
 import { environment } from '../../io/process/process.ts';
@@ -54,7 +54,7 @@ export function connectRegistry(
       authorization === undefined ? `requires credentials; ${hint}` : 'rejected the credentials';
     throw new RegistryError(401, 401, `The schema registry ${problem}`);
   };
-  if (urls !== null) return new RegistryClient(send);
+  if (urls !== null) return new RegistryClient(send, contextOfUrls(urls));
   let requireSameCluster: (() => Promise<void>) | undefined;
   return new RegistryClient(async (...request) => {
     const { sameClusterCheck } = await import('./default-registry.ts');
@@ -62,6 +62,12 @@ export function connectRegistry(
     await requireSameCluster();
     return await send(...request);
   });
+}
+
+function contextOfUrls(urls: string): string {
+  const [context = '', other] = new Set(urls.split(',').map(contextOfUrl));
+  if (other === undefined) return context;
+  throw new UsageError(`the schema registry URLs select different contexts, "${context}" and "${other}"`);
 }
 
 /** Returns the URLs that the user has named, `NO_REGISTRY`, or null if the default applies. */

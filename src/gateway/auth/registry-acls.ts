@@ -27,8 +27,8 @@ export class AuthorizingRegistryClient extends RegistryClient {
   /** Where the last page of `schemas` ended, in the caller's view and in the registry's. */
   #cursor = { filter: '', visible: 0, scanned: 0 };
 
-  constructor(transport: RegistryTransport, acls: AccessControl, caller: Caller) {
-    super(transport);
+  constructor(transport: RegistryTransport, acls: AccessControl, caller: Caller, urlContext: string) {
+    super(transport, urlContext);
     this.#acls = acls;
     this.#caller = caller;
   }

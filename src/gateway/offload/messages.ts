@@ -21,7 +21,7 @@ export interface RouteRequest {
   readonly headers: [string, string][];
   readonly bodyBytes: number;
   readonly credentials: Credentials | null;
-  readonly hasRegistry: boolean;
+  readonly registry: { readonly urlContext: string } | null;
   readonly stopId: string;
   /** What earlier workers have sent. */
   readonly resumeAt: StreamPosition;

@@ -156,7 +156,7 @@ export class OffloadedRequest {
       headers: [...context.headers],
       bodyBytes: body.length,
       credentials,
-      hasRegistry: context.registry !== null,
+      registry: context.registry && { urlContext: context.registry.urlContext },
       stopId: context.stop.id,
       resumeAt: this.#sent,
       checkpoint: this.#checkpoint,

@@ -5,25 +5,30 @@
 import { RegistryClient, RegistryError } from '../../schema/registry-client.ts';
 import { toApiError } from '../http/api-error.ts';
 
+type Method = Exclude<keyof RegistryClient, 'urlContext'>;
+
 export interface RegistryCall {
   readonly type: 'registry';
-  readonly method: keyof RegistryClient;
+  readonly method: Method;
   readonly args: readonly unknown[];
 }
 
 type RegistryReply = { readonly value: unknown } | Pick<RegistryError, 'status' | 'errorCode' | 'message'>;
 
-export function remoteRegistry(call: (request: RegistryCall) => Promise<unknown>): RegistryClient {
-  const forward = async (method: keyof RegistryClient, args: unknown[]): Promise<unknown> => {
+export function remoteRegistry(
+  call: (request: RegistryCall) => Promise<unknown>,
+  urlContext: string,
+): RegistryClient {
+  const forward = async (method: Method, args: unknown[]): Promise<unknown> => {
     const reply = (await call({ type: 'registry', method, args })) as RegistryReply;
     if ('value' in reply) return reply.value;
     throw new RegistryError(reply.status, reply.errorCode, reply.message);
   };
-  return new Proxy(RegistryClient.prototype, {
-    get: (methods, name) =>
-      Object.hasOwn(methods, name)
-        ? (...args: unknown[]) => forward(name as keyof RegistryClient, args)
-        : undefined,
+  return new Proxy({ urlContext } as RegistryClient, {
+    get: (fields, name) =>
+      Object.hasOwn(RegistryClient.prototype, name)
+        ? (...args: unknown[]) => forward(name as Method, args)
+        : Reflect.get(fields, name),
   });
 }
 

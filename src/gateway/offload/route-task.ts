@@ -76,7 +76,7 @@ async function createContext(
     ...validateBody(route.body, await receiveBody(request.bodyBytes, call)),
     headers: new Headers(request.headers),
     caller: lease.caller,
-    registry: request.hasRegistry ? remoteRegistry(call) : null,
+    registry: request.registry && remoteRegistry(call, request.registry.urlContext),
     signal: scope.signal,
     stop: { id: request.stopId, signal: stop.signal },
     checkpoint: request.checkpoint,

@@ -95,6 +95,7 @@ async function selectSchema(registry: RegistryClient, selection: SchemaSelection
   const { topic, part, subject, version } = selection;
   let { tag } = selection;
   let context = chosenContext(selection.schemaContext, subject);
+  if (registry.urlContext !== DEFAULT_CONTEXT) context ??= registry.urlContext;
   if (tag === undefined) {
     const registered = await registry.version(
       qualify(subject ?? `${topic}-${part}`, context ?? DEFAULT_CONTEXT),

@@ -16,7 +16,6 @@ import {
 } from './formats.ts';
 import { type Frame, frameOf, headerFrameOf } from './framing.ts';
 import { decodePlain, encodePlain } from './plain.ts';
-import { chosenContext } from './schema-choice.ts';
 import { SchemaDecoder, whenReady } from './schema-decoder.ts';
 import { type Encoder, type EncoderSpec, SchemaEncoder, type SchemaSelection } from './schema-encoder.ts';
 import type { SchemaEpoch } from './schema-epoch.ts';
@@ -37,8 +36,8 @@ export interface CodecDependencies {
 export class TopicCodec {
   readonly topic: string;
   readonly registry: RegistryClient | null;
+  readonly options: CodecOptions;
   readonly #dependencies: CodecDependencies;
-  readonly #options: CodecOptions;
   readonly #decoder: SchemaDecoder | null;
   readonly #encoders = new SizedCache<string, Encoder>(MAX_ENCODER_BYTES);
   readonly #warnings = new Set<string>();
@@ -49,30 +48,25 @@ export class TopicCodec {
     this.topic = topic;
     this.registry = registry;
     this.#dependencies = dependencies;
-    this.#options = options;
+    this.options = options;
     this.#decoder =
       registry === null ? null : new SchemaDecoder(topic, { ...dependencies, registry }, options);
   }
 
-  /** The context that the user has chosen for values, or null. */
-  get schemaContext(): string | null {
-    return chosenContext(this.#options.schemaContext, this.#options.valueSubject);
-  }
-
   get logicalTypes(): boolean {
-    return this.#options.logicalTypes ?? true;
+    return this.options.logicalTypes ?? true;
   }
 
   withLogicalTypes(): TopicCodec {
     if (this.logicalTypes) return this;
     return (this.#logicalView ??= new TopicCodec(this.topic, this.#dependencies, {
-      ...this.#options,
+      ...this.options,
       logicalTypes: true,
     }));
   }
 
   formatOf(part: Part): Format {
-    return (part === 'key' ? this.#options.keyFormat : this.#options.valueFormat) ?? 'auto';
+    return (part === 'key' ? this.options.keyFormat : this.options.valueFormat) ?? 'auto';
   }
 
   /**
@@ -116,11 +110,11 @@ export class TopicCodec {
       topic: this.topic,
       part,
       tag: (schemaId ?? subject ?? version) === undefined ? headerFrameOf(headers, part)?.tag : schemaId,
-      subject: subject ?? this.#options[`${part}Subject`],
+      subject: subject ?? this.options[`${part}Subject`],
       version,
-      schemaContext: spec.schemaContext ?? this.#options.schemaContext,
-      messageName: spec.messageName ?? this.#options[`${part}Message`],
-      logicalTypes: spec.logicalTypes ?? this.#options.logicalTypes,
+      schemaContext: spec.schemaContext ?? this.options.schemaContext,
+      messageName: spec.messageName ?? this.options[`${part}Message`],
+      logicalTypes: spec.logicalTypes ?? this.options.logicalTypes,
     };
     const key = JSON.stringify(selection);
     const cached = this.#encoders.get(key);

@@ -22,10 +22,20 @@ export interface OutgoingRecord {
   readonly headers: readonly Header[];
   /** If omitted, the time of the write. */
   readonly timestampMs?: number | undefined;
-  /** The context of the value's schema ID, which the bytes do not name. Known if we encoded the value. */
-  readonly valueContext?: string | undefined;
-  /** Whether the user has named the schema with which we encoded the value. It need not be the topic's. */
-  readonly isSchemaNamed?: boolean;
+  /** Of the parts that we have encoded. */
+  readonly schemas?: EncodingSchemas | undefined;
+}
+
+/** What the bytes of a key or value do not tell about their schema. */
+export interface EncodingSchema {
+  readonly context: string;
+  /** Whether the user has named the schema. If so, it need not be the topic's. */
+  readonly isNamed: boolean;
+}
+
+export interface EncodingSchemas {
+  key?: EncodingSchema | undefined;
+  value?: EncodingSchema | undefined;
 }
 
 /** The user's choices. Without a choice, a record keeps its partition and timestamp if that is harmless. */

@@ -23,7 +23,7 @@ import { type DeadLetterReplay, openDeadLetters } from './sources/dead-letter-so
 import { type FileImport, openFile } from './sources/file-source.ts';
 import { openCopy, type RangeCopy } from './sources/range-source.ts';
 import { openResend, type Resend } from './sources/resend-source.ts';
-import { ValueSchemaCheck } from './value-schema.ts';
+import { SchemaCheck } from './schema-check.ts';
 
 export type ReplayJob = Resend | RangeCopy | DeadLetterReplay | FileImport;
 
@@ -39,7 +39,7 @@ export interface ReplayClients extends Pick<SourceContext, 'codecOf'> {
   /** Defaults to the brokers' setting. */
   readonly registryTopic?: string | undefined;
   /** Defaults to asking the registry of the topic's codec. */
-  readonly schemaCheckOf?: (topic: string) => ValueSchemaCheck;
+  readonly schemaCheckOf?: (topic: string) => SchemaCheck;
   /** How long a read or a write is retried. */
   readonly timeoutMs: number;
   /** Stops reading. A run still completes the window that it is writing, and reports. */
@@ -114,8 +114,8 @@ export async function openReplay(
 
 function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayClients): SourceContext {
   const { ports, admin, timeoutMs, stopSignal: signal } = clients;
-  const { schemaCheckOf = (topic) => ValueSchemaCheck.of(clients.codecOf(topic)) } = clients;
-  const schemaChecks = new Map<string, ValueSchemaCheck>();
+  const { schemaCheckOf = (topic) => SchemaCheck.of(clients.codecOf(topic)) } = clients;
+  const schemaChecks = new Map<string, SchemaCheck>();
   return {
     options,
     ports,
@@ -140,11 +140,11 @@ function newContext(cluster: Cluster, options: ReplayOptions, clients: ReplayCli
       return schemaChecks
         .getOrInsertComputed(record.topic, schemaCheckOf)
         .check(record, source)
-        ?.then((reason) => {
-          if (reason === null) return;
+        ?.then((mismatch) => {
+          if (mismatch === null) return;
           const where =
             position === undefined ? '' : `Partition ${position.partition}, offset ${position.offset}: `;
-          throw schemaMismatch(where + reason, options);
+          throw schemaMismatch(where + mismatch.reason, options);
         });
     },
     async openReader(topic) {

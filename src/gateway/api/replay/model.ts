@@ -112,7 +112,7 @@ export const ReplayRequest = z
       .boolean()
       .optional()
       .describe(
-        "Writes an edit that loses data, a value that does not use the destination's schema, or a copy to a " +
+        "Writes an edit that loses data, a record that does not use the destination's schema, or a copy to a " +
           'compacted topic that would miss some records',
       ),
     again: z.boolean().optional().describe('Writes the records although an earlier replay has'),

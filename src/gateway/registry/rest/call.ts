@@ -11,7 +11,7 @@ import type { SubjectQueue } from '../analysis/subject-queue.ts';
 import { type ErrorName, registryError } from '../errors.ts';
 import { describeIssue } from '../state/records.ts';
 import { type Decision, LATEST, type RegistryState } from '../state/registry-state.ts';
-import { DEFAULT_CONTEXT, qualify, type Scope } from '../../../schema/subjects.ts';
+import { contextName, DEFAULT_CONTEXT, qualify, type Scope } from '../../../schema/subjects.ts';
 import type { Lifetime } from '../store/lifetime.ts';
 import type { StoreReader } from '../store/store-reader.ts';
 import type { Restoration, StoreWriter } from '../store/store-writer.ts';
@@ -190,12 +190,6 @@ function parseBody(text: string): unknown {
   } catch {
     throw registryError('BAD_REQUEST', 'The request body is not valid JSON');
   }
-}
-
-/** Accepts `name`, `.name` and `:.name:`. */
-export function contextName(text: string): string {
-  const name = text.replace(/^:|:$/g, '');
-  return name.startsWith('.') ? name : `.${name}`;
 }
 
 export function parseInt32(text: string): number | null {

@@ -1,7 +1,8 @@
 /** The root resource, `/contexts`, `/restore` and `/v1/metadata`. */
 import { VERSION } from '../../../base/version.ts';
+import { contextName } from '../../../schema/subjects.ts';
 import { deleteContext } from '../state/deletion.ts';
-import { type Call, contextName, type RestRoute } from './call.ts';
+import { type Call, type RestRoute } from './call.ts';
 
 /** Confluent's default, which its tools display as the registry's cluster ID. */
 const REGISTRY_CLUSTER_ID = 'schema-registry';

@@ -3,7 +3,7 @@ import { RegistryError } from '../../../schema/registry-client.ts';
 import type { Part } from '../../codec/formats.ts';
 import type { Encoder } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
-import type { OutgoingRecord } from '../destination.ts';
+import type { EncodingSchemas, OutgoingRecord } from '../destination.ts';
 import { InvalidLineError } from './invalid-line-error.ts';
 import type { FileRecord } from './record-template.ts';
 import { decodeUtf8 } from './text-encoding.ts';
@@ -15,8 +15,8 @@ import { decodeUtf8 } from './text-encoding.ts';
 export async function encodeRecord(
   { encodings, ...record }: FileRecord,
   codec: TopicCodec,
-): Promise<OutgoingRecord> {
-  let valueContext: string | undefined;
+): Promise<OutgoingRecord & { readonly schemas: EncodingSchemas }> {
+  const schemas: EncodingSchemas = {};
   const encode = async (part: Part): Promise<Buffer | null> => {
     const bytes = record[part];
     const spec = encodings?.[part];
@@ -24,7 +24,7 @@ export async function encodeRecord(
     let encoder: Encoder | undefined;
     try {
       encoder = await codec.encoder(part, spec, record.headers);
-      if (part === 'value') valueContext = encoder.schemaContext;
+      if (encoder.schemaContext) schemas[part] = { context: encoder.schemaContext, isNamed: false };
       return encoder.encode(decodeUtf8(bytes), record.headers);
     } catch (error) {
       if (!(error instanceof SchemaError || (error instanceof RegistryError && error.status === 404)))
@@ -33,5 +33,5 @@ export async function encodeRecord(
       throw new InvalidLineError(`has a ${part} that ${problem}: ${error.message}`, part);
     }
   };
-  return { ...record, key: await encode('key'), value: await encode('value'), valueContext };
+  return { ...record, key: await encode('key'), value: await encode('value'), schemas };
 }

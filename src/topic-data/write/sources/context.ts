@@ -7,7 +7,7 @@ import type { Destinations } from '../replay/destinations.ts';
 import type { ReplayChoices } from '../replay/options.ts';
 import type { Positions } from '../replay/positions.ts';
 import type { SourcePosition } from '../replay/source.ts';
-import type { ValueSource } from '../value-schema.ts';
+import type { RecordSource } from '../schema-check.ts';
 
 export interface SourceContext {
   readonly options: ReplayChoices;
@@ -24,13 +24,13 @@ export interface SourceContext {
   openReader(topic: string): Promise<TopicReader>;
   codecOf(topic: string, options?: CodecOptions): TopicCodec;
   /**
-   * Refuses a value without its topic's schema, unless the user has forced it. Returns a promise only if it
-   * has to look something up.
+   * Refuses a key or value without its topic's schema, unless the user has forced it. Returns a promise only
+   * if it has to look something up.
    * @throws WriteRefusal
    */
   requireSchema(
     record: OutgoingRecord,
-    source?: ValueSource,
+    source?: RecordSource,
     position?: SourcePosition,
   ): Promise<void> | undefined;
 }

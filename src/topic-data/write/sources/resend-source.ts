@@ -7,7 +7,7 @@ import type { EncoderSpec } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
 import { readRecordAt } from '../../scan/single-record.ts';
 import { TopicDataError } from '../../topic-data-error.ts';
-import type { Header } from '../destination.ts';
+import type { EncodingSchemas, Header } from '../destination.ts';
 import { PARTS } from '../file/record-template.ts';
 import { decodeReplayCursor } from '../replay/cursor.ts';
 import { nameFlag } from '../replay/options.ts';
@@ -51,25 +51,26 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
     route === null
       ? editedHeaders
       : [...(route.isOriginal ? original.headers : []), ...stripDeadLetterHeaders(editedHeaders)];
-  const { edited, valueContext } = await applyEdits(original, headers, resend, codec);
+  const { edited, schemas } = await applyEdits(original, headers, resend, codec);
   const unedited =
     route?.partitioning ?? (destination.partitionCount === reader.partitionCount ? 'keep' : 'key');
   const defaults = { partitioning: resend.key === undefined ? unedited : 'key', timestamps: 'now' } as const;
   const item = {
     partition,
     offset,
-    record: context.place(
-      { ...toOutgoingRecord(edited, destination.topic), valueContext },
-      destination,
-      defaults,
-    ),
+    record: context.place({ ...toOutgoingRecord(edited, destination.topic), schemas }, destination, defaults),
     warnings: [
       ...(route?.warnings ?? []),
       ...(await checkEdits(original, resend, codec.withLogicalTypes(), context)),
     ],
   };
-  if ((resend.to ?? topic) !== topic || resend.value !== undefined)
-    await context.requireSchema(item.record, { topic, headers: stored.headers });
+  // A part that stays in its topic unedited is no worse than the original.
+  const checked = (part: Part): Buffer | null =>
+    (resend.to ?? topic) === topic && resend[part] === undefined ? null : item.record[part];
+  await context.requireSchema(
+    { ...item.record, key: checked('key'), value: checked('value') },
+    { topic, headers: stored.headers },
+  );
   const id = `topic-${reader.topicId}`;
   const ranges = decodeReplayCursor(id, context.options.cursor)?.ranges ?? [
     { partition, epoch, startOffset: offset, endOffset: offset + 1 },
@@ -103,8 +104,8 @@ async function applyEdits(
   headers: readonly Header[],
   resend: Resend,
   codec: TopicCodec,
-): Promise<{ readonly edited: StoredRecord; readonly valueContext: string | undefined }> {
-  let valueContext: string | undefined;
+): Promise<{ readonly edited: StoredRecord; readonly schemas: EncodingSchemas }> {
+  const schemas: EncodingSchemas = {};
   const apply = async (part: Part): Promise<Buffer | null> => {
     const edit = resend[part];
     if (edit === undefined) return original[part];
@@ -112,7 +113,7 @@ async function applyEdits(
     try {
       const spec = edit.encoding ?? (await encodingOf(original, part, codec));
       const encoder = await codec.encoder(part, spec, headers);
-      if (part === 'value') valueContext = encoder.schemaContext;
+      if (encoder.schemaContext) schemas[part] = { context: encoder.schemaContext, isNamed: false };
       return encoder.encode(edit.text, headers);
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
@@ -120,7 +121,7 @@ async function applyEdits(
     }
   };
   const edited = { ...original, key: await apply('key'), value: await apply('value'), headers };
-  return { edited, valueContext };
+  return { edited, schemas };
 }
 
 async function encodingOf(original: StoredRecord, part: Part, codec: TopicCodec): Promise<EncoderSpec> {

@@ -287,7 +287,7 @@ async function produceDialog(fixture: ConsoleFixture): Promise<void> {
   await page.getByRole('textbox', { name: 'Value', exact: true }).fill('plain');
   await button(page, 'Produce record').click();
   await page.getByText('produced has a value schema').waitFor();
-  await page.getByLabel('Allow a value without a schema').check();
+  await page.getByLabel('Skip the schema check').check();
   await button(page, 'Produce record').click();
   await page.getByText('Produced to partition').waitFor();
 }

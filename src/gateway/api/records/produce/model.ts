@@ -70,7 +70,7 @@ export const ProduceRequest = z.strictObject({
   force: z
     .boolean()
     .optional()
-    .describe('Writes a value even if consumers that use the subject `TOPIC-value` may misread it'),
+    .describe("Writes a key or value even if it does not use one of the topic's schemas"),
 });
 export type ProduceRequest = z.infer<typeof ProduceRequest>;
 

@@ -4,6 +4,7 @@ import type { Part, RecordHeaders } from '../../../../topic-data/codec/formats.t
 import { encodePlain as encodeText } from '../../../../topic-data/codec/plain.ts';
 import type { Encoder } from '../../../../topic-data/codec/schema-encoder.ts';
 import type { TopicCodec } from '../../../../topic-data/codec/topic-codec.ts';
+import type { EncodingSchema } from '../../../../topic-data/write/destination.ts';
 import { ApiError } from '../../../http/api-error.ts';
 import type { PayloadInput } from './model.ts';
 
@@ -15,10 +16,7 @@ type PlainInput = Exclude<PayloadInput, SchemaInput>;
 
 interface Payload {
   readonly bytes: Buffer | null;
-  /** Of the schema, if there is one. */
-  readonly context?: string | undefined;
-  /** Whether the request names that schema. */
-  readonly isNamed: boolean;
+  readonly schema?: EncodingSchema | undefined;
 }
 
 export class PayloadEncoder {
@@ -36,7 +34,7 @@ export class PayloadEncoder {
    */
   async encode(input: PayloadInput, path: string, part: Part, headers: RecordHeaders): Promise<Payload> {
     if (input === null || typeof input === 'string' || input.encoding !== 'schema')
-      return { bytes: encodePlain(input, path), isNamed: false };
+      return { bytes: encodePlain(input, path) };
     if (this.#codec.registry === null) throw invalidRecord(path, 'no schema registry is configured');
     if (input.schemaId !== undefined && (input.subject ?? input.version) !== undefined)
       throw invalidRecord(path, 'specify either schemaId, or subject and version');
@@ -45,10 +43,11 @@ export class PayloadEncoder {
       if (!this.#used.has(encoder) && ++this.#schemaCount > MAX_REQUEST_SCHEMAS)
         throw invalidRecord(path, `a request may use at most ${MAX_REQUEST_SCHEMAS} schemas`);
       this.#used.add(encoder);
+      const context = encoder.schemaContext;
+      const isNamed = (input.schemaId ?? input.subject ?? input.schemaContext) !== undefined;
       return {
         bytes: encoder.encode(input.data, headers),
-        context: encoder.schemaContext,
-        isNamed: (input.schemaId ?? input.subject ?? input.schemaContext) !== undefined,
+        schema: context === undefined ? undefined : { context, isNamed },
       };
     } catch (error) {
       throw error instanceof SchemaError ? new ApiError(422, error.code, `${path}: ${error.message}`) : error;

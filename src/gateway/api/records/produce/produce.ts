@@ -12,7 +12,7 @@ import {
   toDestination,
   WriteRefusal,
 } from '../../../../topic-data/write/destination.ts';
-import { ValueSchemaCheck } from '../../../../topic-data/write/value-schema.ts';
+import { SchemaCheck } from '../../../../topic-data/write/schema-check.ts';
 import type { RouteContext } from '../../../http/route.ts';
 import { PAGE_RETRY_MS, sharedCluster } from '../clients.ts';
 import { codecOf } from '../codec.ts';
@@ -54,11 +54,11 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
     encoded.push({ ...outgoing, ...placeRecord(outgoing, destination, policy, nowMs) });
     if (pacer.isDue) await pacer.pause();
   }
-  const mismatch = body.force === true ? null : await ValueSchemaCheck.of(codec).findMismatch(encoded);
+  const mismatch = body.force === true ? null : await SchemaCheck.of(codec).findMismatch(encoded);
   if (mismatch !== null)
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
-      `records[${mismatch.index}].value: ${mismatch.reason}; use the encoding "schema" with the topic's schema, or force=true in the body to write it anyway`,
+      `records[${mismatch.index}].${mismatch.part}: ${mismatch.reason}; use the encoding "schema" with the topic's schema, or force=true in the body to write it anyway`,
     );
   const records = spreadKeylessRecords(encoded, topic, caller.ports.random);
 
@@ -106,19 +106,14 @@ async function encodeRecord(
     sizeBytes += (keyBytes?.length ?? 0) + (valueBytes?.length ?? 0);
     return { key: header.key, value: valueBytes };
   });
-  const { bytes: key } = await encoder.encode(record.key, `${path}.key`, 'key', headers);
-  const {
-    bytes: value,
-    context,
-    isNamed,
-  } = await encoder.encode(record.value, `${path}.value`, 'value', headers);
-  sizeBytes += (key?.length ?? 0) + (value?.length ?? 0);
+  const key = await encoder.encode(record.key, `${path}.key`, 'key', headers);
+  const value = await encoder.encode(record.value, `${path}.value`, 'value', headers);
+  sizeBytes += (key.bytes?.length ?? 0) + (value.bytes?.length ?? 0);
   return {
     topic: topic.name,
-    key,
-    value,
-    valueContext: context,
-    isSchemaNamed: isNamed,
+    key: key.bytes,
+    value: value.bytes,
+    schemas: { key: key.schema, value: value.schema },
     headers,
     sizeBytes,
     ...(partition === undefined ? {} : { partition }),

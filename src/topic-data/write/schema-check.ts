@@ -1,0 +1,241 @@
+/** Finds the keys and values that do not use a schema of their topic, which its consumers would misread. */
+import { ClientError } from '../../client/client-error.ts';
+import {
+  absoluteReader,
+  type RegisteredSchema,
+  RegistryError,
+  type SchemaReader,
+  unlessNotFound,
+  unlessUnsupported,
+} from '../../schema/registry-client.ts';
+import { CONTEXT_WILDCARD, DEFAULT_CONTEXT, qualify, splitSubject } from '../../schema/subjects.ts';
+import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';
+import { frameOf, type SchemaTag } from '../codec/framing.ts';
+import { chosenContext, isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
+import type { Candidate } from '../codec/schema-index.ts';
+import type { TopicCodec } from '../codec/topic-codec.ts';
+import type { EncodingSchema, OutgoingRecord } from './destination.ts';
+
+/** Where a record was read. That tells the context of a schema ID in a part that has kept its bytes. */
+export interface RecordSource {
+  readonly topic: string;
+  readonly headers: RecordHeaders;
+}
+
+export interface Mismatch {
+  readonly part: Part;
+  /** Does not name the override. */
+  readonly reason: string;
+}
+
+/** May return a snapshot. If it cannot tell, it rejects with a `RegistryError` or a `ClientError`. */
+type RegistryOpener = () => Promise<SchemaReader | null>;
+
+/** The schema ID or GUID of a key or value, with the evidence of what it means. */
+interface Tagged {
+  readonly tag: SchemaTag | undefined;
+  readonly schema: EncodingSchema | undefined;
+  readonly source: RecordSource | undefined;
+}
+
+interface TopicSubject {
+  readonly registry: SchemaReader;
+  /** Of the target if the subject is an alias. */
+  readonly latest: RegisteredSchema;
+}
+
+export class SchemaCheck {
+  readonly #openRegistry: RegistryOpener;
+  readonly #checks: readonly PartCheck[];
+
+  /** @param options the user's choices for the data, which say nothing about the topic */
+  constructor(topic: string, openRegistry: RegistryOpener, options: CodecOptions) {
+    this.#openRegistry = openRegistry;
+    this.#checks = (['value', 'key'] as const).map(
+      (part) => new PartCheck(topic, part, chosenContext(options.schemaContext, options[`${part}Subject`])),
+    );
+  }
+
+  /** Asks the codec's registry, if it has one. */
+  static of({ topic, registry, options }: TopicCodec): SchemaCheck {
+    return new SchemaCheck(topic, () => Promise.resolve(registry && absoluteReader(registry)), options);
+  }
+
+  /** Returns null at once if earlier lookups show that the record is fine. */
+  check(record: OutgoingRecord, source?: RecordSource): Promise<Mismatch | null> | null {
+    return this.#checks.every((check) => check.isKnownGood(record, source))
+      ? null
+      : this.#lookUp(record, source);
+  }
+
+  /** Returns the first record to refuse, or null. */
+  async findMismatch(
+    records: readonly OutgoingRecord[],
+  ): Promise<(Mismatch & { readonly index: number }) | null> {
+    for (const [index, record] of records.entries()) {
+      const pending = this.check(record);
+      const mismatch = pending === null ? null : await pending;
+      if (mismatch !== null) return { ...mismatch, index };
+    }
+    return null;
+  }
+
+  async #lookUp(record: OutgoingRecord, source: RecordSource | undefined): Promise<Mismatch | null> {
+    let registry: ReturnType<RegistryOpener> | undefined;
+    const openOnce: RegistryOpener = () => (registry ??= this.#openRegistry());
+    for (const check of this.#checks) {
+      const reason = check.isKnownGood(record, source) ? null : await check.lookUp(record, source, openOnce);
+      if (reason !== null) return { part: check.part, reason };
+    }
+    return null;
+  }
+}
+
+/**
+ * Accepts a key or value if the topic's consumers resolve its ID to the schema with which it was written, and
+ * that is one of the topic's or has been named by the user. Looks up each accepted ID once.
+ */
+class PartCheck {
+  readonly part: Part;
+  readonly #topic: string;
+  readonly #chosenContext: string | null;
+  /** Undefined until the lookup succeeds. */
+  #subject: TopicSubject | null | undefined;
+  /** If so, a named schema needs no lookup, for which the user may lack the permission. */
+  #hasOneContext: boolean | undefined;
+  /** Of accepted IDs only, so it is bounded by the number of the topic's schemas. */
+  readonly #candidates = new Map<SchemaTag, readonly Candidate[]>();
+
+  constructor(topic: string, part: Part, context: string | null) {
+    this.#topic = topic;
+    this.part = part;
+    this.#chosenContext = context;
+  }
+
+  isKnownGood(record: OutgoingRecord, source: RecordSource | undefined): boolean {
+    const subject = this.#subject;
+    if (subject === null || record[this.part] === null) return true;
+    if (this.#hasOneContext && isNamedInDefault(record.schemas?.[this.part])) return true;
+    const data = this.#taggedOf(record, source);
+    const known = data.tag === undefined ? undefined : this.#candidates.get(data.tag);
+    return subject !== undefined && known !== undefined && this.#judge(subject, data, known) === null;
+  }
+
+  /** Returns the reason to refuse the record, or null. */
+  async lookUp(
+    record: OutgoingRecord,
+    source: RecordSource | undefined,
+    openRegistry: RegistryOpener,
+  ): Promise<string | null> {
+    const { part } = this;
+    const topic = this.#topic;
+    const data = this.#taggedOf(record, source);
+    try {
+      if (this.#subject && (await this.#findProblem(this.#subject, data)) === null) return null;
+      // The schema may have been registered since an earlier snapshot.
+      const registry = await openRegistry();
+      if (registry !== null && isNamedInDefault(data.schema)) {
+        this.#hasOneContext ??= (await registry.contexts()).length === 1;
+        if (this.#hasOneContext) return null;
+      }
+      this.#subject = registry && (await findSubject(registry, topic, part));
+      return this.#subject && (await this.#findProblem(this.#subject, data));
+    } catch (error) {
+      if (!(error instanceof RegistryError || error instanceof ClientError)) throw error;
+      const [has, needed] = data.tag === undefined ? ['no schema', 'one'] : [`schema ${data.tag}`, 'another'];
+      return `The ${part} has ${has}, and it is unknown whether ${topic} needs ${needed}. ${error.message}`;
+    }
+  }
+
+  #taggedOf(record: OutgoingRecord, source: RecordSource | undefined): Tagged {
+    return { tag: frameOf(record, this.part)?.tag, schema: record.schemas?.[this.part], source };
+  }
+
+  /** The context of the data, if it is known. To the user and the encoders, the URL's is the default one. */
+  #contextOf({ registry }: TopicSubject, { schema }: Tagged): string | null {
+    const context = schema?.context ?? this.#chosenContext;
+    return context === DEFAULT_CONTEXT ? registry.urlContext : context;
+  }
+
+  async #findProblem(subject: TopicSubject, data: Tagged): Promise<string | null> {
+    const { part } = this;
+    const { tag } = data;
+    if (tag === undefined)
+      return `${this.#topic} has a ${part} schema, but the ${part} is not encoded with one, so consumers may fail on it`;
+    // The index loads the schema parsers, which `produce` otherwise does without.
+    const { fetchCandidates } = await import('../codec/schema-index.ts');
+    const preferred = typeof tag === 'string' ? splitSubject(subject.latest.subject).context : null;
+    const fetchIn = async (context: string | null): Promise<Candidate[]> =>
+      (await unlessNotFound(fetchCandidates(subject.registry, tag, context)))?.candidates ?? [];
+    const candidates = await fetchIn(preferred);
+    const known = this.#contextOf(subject, data);
+    // Not every registry lists its contexts.
+    if (known !== null && !candidates.some(({ context }) => context === known))
+      candidates.push(...(await fetchIn(known)));
+    const problem = this.#judge(subject, data, candidates);
+    if (problem === null) this.#candidates.set(tag, candidates);
+    return problem;
+  }
+
+  #judge(subject: TopicSubject, data: Tagged, candidates: readonly Candidate[]): string | null {
+    const { part } = this;
+    const topic = this.#topic;
+    const { latest } = subject;
+    const { tag, source } = data;
+    const isNamed = data.schema?.isNamed === true;
+    const home = splitSubject(latest.subject);
+    // A registry answers a consumer from the first context in which the topic has the ID, or else from the
+    // default one.
+    const own = candidates.find(
+      ({ context, id, subjects }) =>
+        (context === home.context && id === latest.id) ||
+        subjects.some((name) => name === home.name || isSubjectOf(name, topic, part)),
+    );
+    const resolved =
+      own ?? (isNamed ? candidates.find(({ context }) => context === DEFAULT_CONTEXT) : undefined);
+    // A GUID means the same in every context.
+    if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
+    if (resolved === undefined)
+      return `The ${part} has schema ${tag}, which is not a version of ${home.name}, so consumers may fail on it`;
+    const chosen = this.#contextOf(subject, data);
+    if (chosen === null && candidates.length === 1) return null;
+    const likely =
+      chosen === null && source !== undefined
+        ? registeredFor(candidates, sourceTopics(source.topic, source.headers), part)
+        : candidates.filter(({ context }) => context === (chosen ?? home.context));
+    const possible = chosen === null && likely.length === 0 ? candidates : likely;
+    const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
+    if (other === undefined && possible.length > 0) return null;
+    return (
+      `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
+      `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
+      (possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
+    );
+  }
+}
+
+function isNamedInDefault(schema: EncodingSchema | undefined): boolean {
+  return schema?.isNamed === true && schema.context === DEFAULT_CONTEXT;
+}
+
+function isSameSchema({ schema: a }: Candidate, { schema: b }: Candidate): boolean {
+  return a === b || (!(a instanceof Error || b instanceof Error) && a.equals(b));
+}
+
+/** Looks for `TOPIC-PART` in the URL's context, and then in the others that the user may read. */
+async function findSubject(registry: SchemaReader, topic: string, part: Part): Promise<TopicSubject | null> {
+  const name = `${topic}-${part}`;
+  let denial: RegistryError | null = null;
+  try {
+    return { registry, latest: await registry.version(qualify(name, registry.urlContext)) };
+  } catch (error) {
+    if (!(error instanceof RegistryError && [403, 404].includes(error.status))) throw error;
+    if (error.status === 403) denial = error;
+  }
+  const listed = await unlessUnsupported(registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name }));
+  const subject = listed?.find((each) => splitSubject(each).name === name);
+  if (subject !== undefined) return { registry, latest: await registry.version(subject) };
+  // A denial does not tell whether the subject exists, and producers of plain keys have no ACL for it.
+  if (denial !== null && part === 'value') throw denial;
+  return null;
+}
