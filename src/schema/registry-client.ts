@@ -351,6 +351,16 @@ export class RegistryClient {
   }
 }
 
+/** Returns the context that the URL selects, if any. It decides where no other evidence does. */
+export function preferredContext({ urlContext }: SchemaReader): string | null {
+  return urlContext === DEFAULT_CONTEXT ? null : urlContext;
+}
+
+/** Spells a subject of the default context so that the URL's context does not apply to it. */
+export function absoluteSubject({ urlContext }: SchemaReader, subject: string): string {
+  return urlContext === DEFAULT_CONTEXT || subject.startsWith(':.') ? subject : EXPLICIT_DEFAULT + subject;
+}
+
 /** Returns a reader whose default context is the registry's own, even if the URL selects another. */
 export function absoluteReader(registry: RegistryClient): SchemaReader {
   if (registry.urlContext === DEFAULT_CONTEXT) return registry;
@@ -361,8 +371,7 @@ export function absoluteReader(registry: RegistryClient): SchemaReader {
     contexts: () => registry.contexts(),
     subjects: (options) => registry.subjects(options),
     idsOfGuid: (guid) => registry.idsOfGuid(guid),
-    version: (subject, ...rest) =>
-      registry.version(subject.startsWith(':.') ? subject : EXPLICIT_DEFAULT + subject, ...rest),
+    version: (subject, ...rest) => registry.version(absoluteSubject(registry, subject), ...rest),
     schemaInContext: (id, context) => registry.schemaInContext(id, spell(context)),
     versionsOfId: (id, options) =>
       registry.versionsOfId(id, { ...options, context: spell(options?.context) }),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { after, test } from 'node:test';
+import { after, test, type TestContext } from 'node:test';
 import { httpRegistryTransport } from '../../src/gateway/http-registry-transport.ts';
 import { Broker } from '../../src/index.ts';
 import { RegistryClient } from '../../src/schema/registry-client.ts';
@@ -14,7 +14,23 @@ import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const broker = await Broker.start({
-  topics: ['parts', 'pay', 'stg', 'moved', 'both', 'plain', 'staged', 'keyed', 'from', 'ids', 'twice'],
+  topics: [
+    'parts',
+    'pay',
+    'stg',
+    'moved',
+    'both',
+    'plain',
+    'staged',
+    'keyed',
+    'from',
+    'ids',
+    'twice',
+    'live',
+    'trial',
+    'parked',
+    'tagged',
+  ],
   schemaRegistry: true,
 });
 const directory = temporaryDirectory('schema-contexts');
@@ -141,10 +157,20 @@ async function importSchemas(id: number, fields: Record<string, string>): Promis
   }
 }
 
-test('keys are checked like values if the topic has a subject for them', async () => {
+async function gatewayOf(t: TestContext, url: string) {
+  const overrides = { externalRegistry: { url, inheritsCredentials: false } };
+  const gateway = await startTestGateway({ bootstrap: broker.bootstrapServers, overrides });
+  t.after(() => gateway.close());
+  return gateway;
+}
+
+test('keys are checked like values if the topic has a subject for them', async (t) => {
   const url = broker.schemaRegistryUrl;
   await importSchemas(100, { 'keyed-key': 'account', ':.staging:from-key': 'customer' });
   await odradek('produce from -K | --key-schema --schema-context staging', '{"customer":8}|v', 0, url);
+  // This int64 starts with the ID 100.
+  const lookalike = String(100 * 2 ** 24);
+  const unencoded = /has a key schema, .* use --key-schema/;
   const edit = '--set-key {"customer":9}';
   const ofStaging = /The key has schema 100 of context ".staging", but .* "\."/;
   for (const [line, input, code, registryUrl, reason] of [
@@ -152,17 +178,29 @@ test('keys are checked like values if the topic has a subject for them', async (
     ['replay copy from --to keyed --yes', '', 1, '', ofStaging],
     [`replay record from -p 0 -o 0 --to keyed ${edit} --yes`, '', 1, url, ofStaging],
     ['produce keyed -K | --key-schema-subject :.staging:from-key', '{"customer":8}|v', 2, url, ofStaging],
-    ['produce keyed -K |', 'plain|v', 2, '', /has a key schema, .* use --key-schema/],
+    ['produce keyed -K |', 'plain|v', 2, '', unencoded],
+    ['produce keyed -K | --key-format int64', `${lookalike}|v`, 2, url, unencoded],
+    ['produce keyed --json', `{"key":"${lookalike}","keyFormat":"int64","value":"v"}`, 2, url, unencoded],
   ] as const)
     assert.match((await odradek(line, input, code, registryUrl)).stderr, reason);
+  const gateway = await gatewayOf(t, url);
+  for (const [key, reason] of [
+    [
+      { encoding: 'schema', subject: ':.staging:from-key', data: '{"customer":8}' },
+      /\.key: The key has schema 100/,
+    ],
+    [{ encoding: 'int64', data: lookalike }, /has a key schema/],
+  ] as const) {
+    const { body } = await gateway.api('POST', '/topics/keyed/records', { records: [{ key, value: 'v' }] });
+    assert.match(body.error.message, reason);
+  }
   assert.deepEqual(await broker.records('keyed'), []);
 
   await odradek('produce keyed -K | --key-schema', '{"account":1}|v', 0, url);
   await odradek('produce keyed', 'without a key', 0, url);
   await odradek('produce keyed -K | --force', 'plain|v', 0, url);
   await odradek('replay record keyed -p 0 -o 2 --set-value edited --yes', '', 0, url);
-  // This int64 starts with the ID 100.
-  await odradek('produce ids -K | --key-format int64', `${100 * 2 ** 24}|v`, 0, url);
+  await odradek('produce ids -K | --key-format int64', `${lookalike}|v`, 0, url);
   assert.equal((await broker.records('keyed')).length, 4);
 });
 
@@ -179,11 +217,7 @@ test("a context in the registry's URL is checked like --schema-context", async (
   ] as const)
     assert.match((await odradek(`produce twice ${options}`, '{"qty":7}', 2, registryUrl)).stderr, reason);
 
-  const gateway = await startTestGateway({
-    bootstrap: broker.bootstrapServers,
-    overrides: { externalRegistry: { url: staging, inheritsCredentials: false } },
-  });
-  t.after(() => gateway.close());
+  const gateway = await gatewayOf(t, staging);
   const records = [{ value: { encoding: 'schema', data: '{"qty":7}' } }];
   const { body } = await gateway.api('POST', '/topics/twice/records', { records });
   assert.match(body.error.message, ofStaging);
@@ -194,4 +228,46 @@ test("a context in the registry's URL is checked like --schema-context", async (
     await odradek(`produce twice ${options}`, '{"count":7}', 0, staging);
   const { stdout } = await odradek('consume twice --from-beginning --decode', '', 0, staging);
   assert.equal(stdout, '{"count":7}\n'.repeat(2));
+});
+
+test('copied, exported and edited records keep their context, with any URL', async () => {
+  const url = broker.schemaRegistryUrl.replace(/\/$/, '');
+  const staging = `${url}/contexts/.staging`;
+  await importSchemas(300, { 'live-value': 'price', ':.staging:trial-value': 'qty' });
+  await odradek('produce live --schema --schema-context .', '{"price":9}', 0, staging);
+  await odradek('produce trial --schema', '{"qty":7}', 0, staging);
+  const exported = async (options: string): Promise<string> =>
+    (await odradek(`consume ${options} --from-beginning --json`, '', 0, staging)).stdout;
+  assert.deepEqual(JSON.parse(await exported('live --decode')).value, { price: 9 });
+  assert.equal(JSON.parse(await exported('trial --decode')).valueSchemaContext, '.staging');
+
+  const raw = await exported('trial --schema-registry-url none');
+  const anonymous = JSON.stringify({ ...JSON.parse(raw), topic: undefined });
+  const ofStaging = /has schema 300 of context ".staging", but .* "\."/;
+  await odradek('replay copy trial --to parked --yes', '', 0, staging);
+  for (const [line, input, code, registryUrl, reason] of [
+    [`replay import ${file('raw.jsonl', raw)} --to live --yes`, '', 1, url, ofStaging],
+    ['produce live --json', anonymous, 2, staging, ofStaging],
+    ['produce live --json', anonymous, 2, url, /may have schema 300 .* know it; use --force/],
+    ['replay copy live --to trial --schema-context . --yes', '', 1, staging, /300 of context "\.", but/],
+    ['replay record parked -p 0 -o 0 --set-value {"price":1} --yes', '', 1, url, /choose a schema context/],
+  ] as const)
+    assert.match((await odradek(line, input, code, registryUrl)).stderr, reason);
+
+  await odradek('produce trial --json', raw, 0, url);
+  await odradek('produce trial --json --schema-context staging', anonymous, 0, url);
+  await odradek('replay copy parked --to trial --yes', '', 0, staging);
+  const decoded = file('decoded.jsonl', await exported('trial -n 1 --decode'));
+  await odradek(`replay import ${decoded} --to trial --schema --schema-context staging --yes`, '', 0, url);
+  const { stdout } = await odradek('consume trial --from-beginning --decode', '', 0, url);
+  assert.equal(stdout, '{"qty":7}\n'.repeat(5));
+  assert.equal((await broker.records('live')).length, 1);
+});
+
+test('a resend that removes the header with the schema ID is refused', async () => {
+  await importSchemas(400, { 'tagged-value': 'id' });
+  const headers = [{ key: '__value_schema_id', value: withSchemaId(400, Buffer.alloc(0)) }];
+  await broker.produce('tagged', [{ value: Buffer.of(2), headers }]);
+  const line = 'replay record tagged -p 0 -o 0 --remove-header __value_schema_id --yes';
+  assert.match((await odradek(line, '', 1, '')).stderr, /has a value schema, but/);
 });

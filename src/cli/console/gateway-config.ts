@@ -9,7 +9,8 @@ import { providerSources } from '../../io/process/provider-sources.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
 import type { ClientProperties } from '../profile/client-properties.ts';
 import { resolveConnectionProperties } from '../profile/connection.ts';
-import { authorizationOf, NO_REGISTRY } from '../schemas/registry-connection.ts';
+import { authorizationOf } from '../schemas/registry-connection.ts';
+import { NO_REGISTRY } from '../schemas/registry-options.ts';
 import { registryCa } from '../schemas/registry-trust.ts';
 import type { ConsoleFlags } from './flags.ts';
 

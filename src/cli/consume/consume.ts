@@ -7,6 +7,7 @@ import { SchemaEpoch } from '../../topic-data/codec/schema-epoch.ts';
 import { formatJsonLine } from '../../topic-data/export/json-lines.ts';
 import { parseChoice, UsageError, parseInteger } from '../command-options.ts';
 import { type DecodingFlags, wantsDecoding, wantsSchemas } from '../schemas/codec-options.ts';
+import { NO_REGISTRY } from '../schemas/registry-options.ts';
 import { ShutdownSignal } from '../shutdown-signal.ts';
 import { withSession, type Session } from '../session.ts';
 import { compileFormat, type ConsumedRecord } from './format.ts';
@@ -185,7 +186,9 @@ async function withDecoding(
   schemaEpoch: SchemaEpoch,
 ): Promise<RecordFormatter> {
   const usesRegistry =
-    (flags.decode ?? flags.decodeOnly ?? flags.schemaRegistryUrl) !== undefined || wantsSchemas(flags);
+    (flags.decode ?? flags.decodeOnly) !== undefined ||
+    (flags.schemaRegistryUrl ?? NO_REGISTRY) !== NO_REGISTRY ||
+    wantsSchemas(flags);
   if (!usesRegistry && !wantsDecoding(flags)) return format;
   const { createRecordDecoder } = await import('./record-decoder.ts');
   const decode = createRecordDecoder(session, flags, usesRegistry, schemaEpoch);

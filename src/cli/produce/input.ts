@@ -183,7 +183,10 @@ export class Input {
   async #checkSchema(records: readonly InputRecord[], beforeWriting: boolean): Promise<void> {
     const mismatch = await this.#options.schemaCheck?.findMismatch(records.map(({ record }) => record));
     if (!mismatch) return;
-    const reason = `${mismatch.reason}; use ${SCHEMA_OPTIONS[mismatch.part]} to encode it with the topic's schema, or --force to write it anyway`;
+    const remedy = mismatch.needsEncoding
+      ? `${SCHEMA_OPTIONS[mismatch.part]} to encode it with the topic's schema, or `
+      : '';
+    const reason = `${mismatch.reason}; use ${remedy}--force to write it anyway`;
     throw unwritable(records[mismatch.index]?.lineNumber ?? null, reason, beforeWriting);
   }
 

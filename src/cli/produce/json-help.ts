@@ -8,8 +8,8 @@ input for produce --json):
                  for a tombstone; the only required field
   valueBase64    a binary record or header value, in Base64; replaces value
   keyBase64      a binary key, in Base64; replaces key
-  topic, offset  printed by consume and ignored by produce
+  topic, offset  printed by consume; they do not choose where produce writes
   deliveryCount  printed by consume --share-group and ignored by produce
 
   With a schema, value and key are nested JSON instead of strings, and consume
-  adds valueSchemaId and keySchemaId.`;
+  adds valueSchemaId and keySchemaId. Such lines need --schema or --key-schema.`;

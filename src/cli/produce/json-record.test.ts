@@ -47,7 +47,7 @@ test('records round-trip through consume --json and produce --json', async () =>
       const line = Buffer.from(formatJsonLine({ topic: 'from', partition, record: consumed }));
       assert.equal(line.indexOf('\n'), line.length - 1, 'a record must be exactly one line');
       const { key, value, headers, timestampMs } = consumed;
-      const expected = { topic: 'to', key, value, headers, timestampMs };
+      const expected = { topic: 'to', exportedFrom: 'from', key, value, headers, timestampMs };
       assert.deepEqual(read(line), { ...expected, partition });
     }),
   );
@@ -64,7 +64,7 @@ test('command-line options supply fields that a line omits', () => {
   });
 });
 
-test('the topic of a line is ignored, whatever its type', () => {
+test('the topic of a line is not the destination, whatever its type', () => {
   assert.equal(read('{"value":"v","topic":null}').topic, 'to');
 });
 

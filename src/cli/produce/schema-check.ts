@@ -7,7 +7,8 @@ import { Cluster } from '../../client/cluster.ts';
 import { absoluteReader, type SchemaReader } from '../../schema/registry-client.ts';
 import { SchemaCheck } from '../../topic-data/write/schema-check.ts';
 import type { DecodingFlags } from '../schemas/codec-options.ts';
-import { connectRegistry, NO_REGISTRY, registrySetting } from '../schemas/registry-connection.ts';
+import { connectRegistry, registrySetting } from '../schemas/registry-connection.ts';
+import { NO_REGISTRY } from '../schemas/registry-options.ts';
 import { printWarning } from '../schemas/warning.ts';
 import type { Session } from '../session.ts';
 

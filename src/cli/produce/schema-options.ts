@@ -57,7 +57,10 @@ export function withSchemaOptions(command: Command): Command {
  * Returns null if neither keys nor values have a schema or a format.
  * @throws UsageError
  */
-export function parseSchemaChoices(topic: string, flags: SchemaFlags): SchemaChoices | null {
+export function parseSchemaChoices(
+  topic: string,
+  flags: SchemaFlags & { readonly json?: boolean; readonly raw?: boolean },
+): SchemaChoices | null {
   const key = parseChoice(flags, 'keySchema', '--key-schema', `${topic}-key`);
   const value = parseChoice(flags, 'schema', '--schema', `${topic}-value`);
   const choices = { topic, key, value };
@@ -66,7 +69,8 @@ export function parseSchemaChoices(topic: string, flags: SchemaFlags): SchemaCho
       throw new UsageError(`--${part}-format cannot be combined with a ${part} schema`);
   if (key !== null || value !== null) return choices;
   for (const [option, given] of [
-    ['--schema-context', flags.schemaContext],
+    // Only these formats can hold bytes with a schema ID.
+    ['--schema-context', (flags.json ?? flags.raw) ? undefined : flags.schemaContext],
     ['--logical-types', flags.logicalTypes],
   ] as const)
     if (given !== undefined)

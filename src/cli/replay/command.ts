@@ -89,6 +89,7 @@ function importCommand(): Command {
     )
     .option('--schema', "encode values with the destination's latest schema instead of the file's schema IDs")
     .option('--key-schema', 'the same for keys')
+    .option('--schema-context <name>', 'context of those schemas, and of the schema IDs in raw bytes')
     .option('--logical-types', 'read a string for an Avro decimal as a number, such as "12.50"')
     .option('--no-logical-types', "read Avro's JSON encoding, in which such a string holds bytes")
     .option('--force', "write keys and values that do not use the destination's schema")

@@ -103,6 +103,6 @@ function printReport(session: Session, report: ReplayReport, context: ReportCont
 
 function throwAsUsageError(error: unknown): never {
   if (error instanceof TopicDataError && error.kind === 'invalid')
-    throw new UsageError(`${error.message}; nothing was written`);
+    throw new UsageError(`${error.message.replace(/\.$/, '')}; nothing was written`);
   throw error;
 }

@@ -1,12 +1,11 @@
-import { type RegistryClient, unlessNotFound, unlessUnsupported } from '../../schema/registry-client.ts';
 import {
-  CONTEXT_WILDCARD,
-  contextOf,
-  DEFAULT_CONTEXT,
-  qualify,
-  splitSubject,
-} from '../../schema/subjects.ts';
-import { chosenContext, isSubjectOf } from '../../topic-data/codec/schema-choice.ts';
+  absoluteSubject,
+  type RegistryClient,
+  unlessNotFound,
+  unlessUnsupported,
+} from '../../schema/registry-client.ts';
+import { CONTEXT_WILDCARD, contextName, contextOf, qualify, splitSubject } from '../../schema/subjects.ts';
+import { isSubjectOf } from '../../topic-data/codec/schema-choice.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';
 import { PARTS } from '../../topic-data/write/file/record-template.ts';
 import { parseInteger, UsageError } from '../command-options.ts';
@@ -20,16 +19,20 @@ export async function encoderSpecOf(
   topic: string,
 ): Promise<EncoderSpec> {
   const { version = 'latest', id, file, message } = choice;
-  const subject = qualify(choice.subject, chosenContext(choice.context, undefined) ?? DEFAULT_CONTEXT);
+  const context = choice.context === undefined ? registry.urlContext : contextName(choice.context);
+  const subject = qualify(choice.subject, context);
+  const schemaContext = contextOf(subject);
   const spec = { encoding: 'schema', messageName: message } as const;
   if (id !== undefined) return { ...spec, schemaId: parseInteger('schema ID', id, 1) };
-  if (file === undefined) return { ...spec, subject, version: parseVersion('schema version', version) };
+  if (file === undefined)
+    return { ...spec, subject, schemaContext, version: parseVersion('schema version', version) };
   const schema = await readSchema(file, {});
   // Unlike registering, the lookup works for a read-only user or registry.
-  const existing = await unlessNotFound(registry.lookUp(subject, schema));
+  const spelled = absoluteSubject(registry, subject);
+  const existing = await unlessNotFound(registry.lookUp(spelled, schema));
   if (existing === null) await requireSameContext(registry, subject, topic);
-  const schemaId = existing?.id ?? (await registry.register(subject, schema));
-  return { ...spec, schemaId, schemaContext: contextOf(subject) };
+  const schemaId = existing?.id ?? (await registry.register(spelled, schema));
+  return { ...spec, schemaId, schemaContext };
 }
 
 /**
@@ -39,15 +42,13 @@ export async function encoderSpecOf(
 async function requireSameContext(registry: RegistryClient, subject: string, topic: string): Promise<void> {
   const isOwn = (each: string): boolean =>
     PARTS.some((part) => isSubjectOf(splitSubject(each).name, topic, part));
-  // The registry applies the context in its URL to an unqualified subject, but not to this listing.
-  const target = qualify(subject, registry.urlContext);
   const subjectPrefix = `${CONTEXT_WILDCARD}${topic}-`;
   const listed = await unlessUnsupported(registry.subjects({ subjectPrefix, deleted: true }));
-  const other = listed?.find((each) => isOwn(each) && contextOf(each) !== contextOf(target));
+  const other = listed?.find((each) => isOwn(each) && contextOf(each) !== contextOf(subject));
   if (other === undefined) return;
   throw new UsageError(
     `${topic} has the subject ${other} in context "${contextOf(other)}", so consumers could misread its records ` +
-      `if ${target} were registered; select that context with --schema-context, or accept the risk and use ` +
+      `if ${subject} were registered; select that context with --schema-context, or accept the risk and use ` +
       '"odradek schemas register"',
   );
 }

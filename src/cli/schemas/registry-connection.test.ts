@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { redactValue } from '../profile/client-properties.ts';
-import { connectRegistry, NO_REGISTRY, registrySetting } from './registry-connection.ts';
+import { connectRegistry, registrySetting } from './registry-connection.ts';
+import { NO_REGISTRY } from './registry-options.ts';
 
 test('the default registry is used only with a local cluster', (t) => {
   const { env } = process;

@@ -15,13 +15,11 @@ import { resolveConnectionProperties } from '../profile/connection.ts';
 import { resolveClientProperties } from '../profile/property-names.ts';
 import { ProfileStore } from '../profile/profile-store.ts';
 import type { DefaultRegistry } from './default-registry.ts';
-import { DEFAULT_REGISTRY_URL, type RegistryFlags } from './registry-options.ts';
+import { DEFAULT_REGISTRY_URL, NO_REGISTRY, type RegistryFlags } from './registry-options.ts';
 import { REGISTRY_CA_PROPERTY, registryCa } from './registry-trust.ts';
 
 const URL_PROPERTY = 'schema.registry.url';
 const URL_ENV_VAR = 'ODRADEK_SCHEMA_REGISTRY_URL';
-/** In place of a URL, this rules out the default registry too. */
-export const NO_REGISTRY = 'none';
 const CREDENTIALS_SOURCE = 'basic.auth.credentials.source';
 const USER_INFO = 'basic.auth.user.info';
 

@@ -6,6 +6,9 @@ export const DEFAULT_REGISTRY_URL = 'http://127.0.0.1:8081';
 
 const REGISTRY_PROPERTY = /^\s*(schema\.registry|basic\.auth|bearer\.auth)\./;
 
+/** In place of a URL, this rules out the default registry too. */
+export const NO_REGISTRY = 'none';
+
 export interface RegistryFlags extends ConnectionFlags {
   readonly schemaRegistryUrl?: string;
   /** The `name=value` pairs of `-X` that configure the registry's client. */

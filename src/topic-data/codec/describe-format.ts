@@ -1,13 +1,7 @@
 /** Describes how to produce a topic's keys or values, from the subjects that are named after the topic. */
 import { type ParsedSchema, SchemaError, type SchemaType } from '../../schema/format.ts';
-import type { RegistryClient } from '../../schema/registry-client.ts';
-import {
-  CONTEXT_WILDCARD,
-  contextOf,
-  DEFAULT_CONTEXT,
-  qualify,
-  splitSubject,
-} from '../../schema/subjects.ts';
+import { absoluteReader, absoluteSubject, type RegistryClient } from '../../schema/registry-client.ts';
+import { CONTEXT_WILDCARD, contextOf, qualify, splitSubject } from '../../schema/subjects.ts';
 import type { CodecOptions, Part } from './formats.ts';
 import { chosenContext, isSubjectOf } from './schema-choice.ts';
 import { StoredSchema } from './stored-schema.ts';
@@ -38,7 +32,7 @@ export async function describeFormats(
   const none: FormatDescription = { format: 'auto', subjects: [], schema: null };
   if (registry === null) return { contexts: [], key: none, value: none };
   const contexts = await registry.contexts();
-  const context = chosenContext(options.schemaContext, undefined);
+  const context = chosenContext(options.schemaContext, undefined, registry.urlContext);
   // A registry without contexts would take the wildcard literally.
   const scope = contexts.length > 1 ? CONTEXT_WILDCARD : '';
   const listed = await registry.subjects({ subjectPrefix: `${scope}${topic}-` });
@@ -46,14 +40,18 @@ export async function describeFormats(
   const describe = async (part: Part): Promise<FormatDescription> => {
     const isDefault = (subject: string): boolean => splitSubject(subject).name === `${topic}-${part}`;
     const rank = (subject: string): number =>
-      (isDefault(subject) ? 0 : 2) + (contextOf(subject) === DEFAULT_CONTEXT ? 0 : 1);
+      (isDefault(subject) ? 0 : 2) + (contextOf(subject) === registry.urlContext ? 0 : 1);
     const subjects = inContext
       .filter((subject) => isSubjectOf(splitSubject(subject).name, topic, part))
-      .sort((a, b) => rank(a) - rank(b));
+      .sort((a, b) => rank(a) - rank(b))
+      .map((subject) => absoluteSubject(registry, subject));
     // A TopicRecordNameStrategy subject does not say which part it is for, and is usually for values.
     const selected = options[`${part}Subject`] ?? (part === 'key' ? subjects.find(isDefault) : subjects[0]);
     if (selected === undefined) return { ...none, subjects };
-    const schema = await describeSubject(registry, qualify(selected, context ?? DEFAULT_CONTEXT));
+    const schema = await describeSubject(
+      registry,
+      absoluteSubject(registry, qualify(selected, context ?? registry.urlContext)),
+    );
     return { format: 'schema', subjects, schema };
   };
   return { contexts, key: await describe('key'), value: await describe('value') };
@@ -64,7 +62,9 @@ async function describeSubject(
   subject: string,
 ): Promise<FormatDescription['schema']> {
   const latest = await registry.version(subject);
-  const parsed = (await StoredSchema.resolve(registry, latest, contextOf(latest.subject))).parse();
+  const parsed = (
+    await StoredSchema.resolve(absoluteReader(registry), latest, contextOf(latest.subject))
+  ).parse();
   if (parsed instanceof SchemaError) throw parsed;
   const messages = (parsed.messages?.names() ?? []).map((name, index) => ({
     name,

@@ -7,3 +7,8 @@ export const FORMATS = ['auto', ...PLAIN_FORMATS, 'schema'] as const;
 
 export const SCHEMA_ENCODINGS = { AVRO: 'avro', PROTOBUF: 'protobuf', JSON: 'json-schema' } as const;
 export const ENCODINGS = [...PLAIN_FORMATS, 'avro', 'protobuf', 'json-schema'] as const;
+
+/** Whether data in the format has no schema, although its bytes may start like a schema ID. */
+export function mayResembleSchemaId(format: unknown): boolean {
+  return format === 'int64' || format === 'double' || format === 'uuid';
+}

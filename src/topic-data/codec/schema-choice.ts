@@ -2,7 +2,7 @@
  * Decides which schema an ID stands for. Every context numbers its schemas from 1 and records do not name a
  * context, so the evidence is the subjects under which each candidate is registered.
  */
-import { contextName, contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
+import { contextName, contextOf, qualify } from '../../schema/subjects.ts';
 import { DEAD_LETTER_PREFIXES } from '../dead-letter-conventions.ts';
 import type { Part, RecordHeaders } from './formats.ts';
 import { lastHeader } from './framing.ts';
@@ -35,8 +35,15 @@ export function isSubjectOf(subject: string, topic: string, part: Part): boolean
   return suffix === 'key' || suffix === 'value' ? suffix === part : /^[\w.]+$/.test(suffix);
 }
 
-/** Returns the context that the user chose, directly or by naming a subject, or else null. */
-export function chosenContext(context: string | undefined, subject: string | undefined): string | null {
+/**
+ * Returns the context that the user chose, directly or by naming a subject, or else null.
+ * @param urlContext has the unqualified subjects unless the user chose a context
+ */
+export function chosenContext(
+  context: string | undefined,
+  subject: string | undefined,
+  urlContext: string,
+): string | null {
   const name = context === undefined ? null : contextName(context);
-  return subject === undefined ? name : contextOf(qualify(subject, name ?? DEFAULT_CONTEXT));
+  return subject === undefined ? name : contextOf(qualify(subject, name ?? urlContext));
 }

@@ -39,7 +39,11 @@ export class SchemaDecoder {
       new SchemaIndex(dependencies, {
         topic,
         part,
-        context: chosenContext(options.schemaContext, options[`${part}Subject`]),
+        context: chosenContext(
+          options.schemaContext,
+          options[`${part}Subject`],
+          dependencies.registry.urlContext,
+        ),
       });
     this.#topic = topic;
     this.#options = options;

@@ -1,6 +1,6 @@
 /** Encodes keys and values with a registered schema. `load` always queries the registry, never a cache. */
 import { invalidValue, type ParsedSchema, type ValueOptions } from '../../schema/format.ts';
-import type { RegistryClient, VersionSelector } from '../../schema/registry-client.ts';
+import { preferredContext, type SchemaReader, type VersionSelector } from '../../schema/registry-client.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
 import type { Part, PlainFormat, RecordHeaders } from './formats.ts';
 import { type Frame, headerFrameOf, SCHEMA_HEADERS, type SchemaTag, withSchemaId } from './framing.ts';
@@ -46,7 +46,7 @@ export class SchemaEncoder implements Encoder {
   readonly #options: EncoderOptions;
 
   /** @throws RegistryError or SchemaError */
-  static async load(registry: RegistryClient, selection: SchemaSelection): Promise<SchemaEncoder> {
+  static async load(registry: SchemaReader, selection: SchemaSelection): Promise<SchemaEncoder> {
     const encoder = new SchemaEncoder(await selectSchema(registry, selection), selection);
     encoder.#parsed();
     return encoder;
@@ -91,11 +91,11 @@ export class SchemaEncoder implements Encoder {
   }
 }
 
-async function selectSchema(registry: RegistryClient, selection: SchemaSelection): Promise<Candidate> {
+async function selectSchema(registry: SchemaReader, selection: SchemaSelection): Promise<Candidate> {
   const { topic, part, subject, version } = selection;
   let { tag } = selection;
-  let context = chosenContext(selection.schemaContext, subject);
-  if (registry.urlContext !== DEFAULT_CONTEXT) context ??= registry.urlContext;
+  let context =
+    chosenContext(selection.schemaContext, subject, registry.urlContext) ?? preferredContext(registry);
   if (tag === undefined) {
     const registered = await registry.version(
       qualify(subject ?? `${topic}-${part}`, context ?? DEFAULT_CONTEXT),

@@ -2,7 +2,7 @@
 import type { Clock } from '../../io/clock.ts';
 import { SchemaError } from '../../schema/format.ts';
 import {
-  type RegistryClient,
+  preferredContext,
   RegistryError,
   RegistryErrorCode,
   type SchemaReader,
@@ -56,7 +56,7 @@ interface CachedLookup extends Lookup {
 }
 
 export interface IndexDependencies {
-  readonly registry: RegistryClient;
+  readonly registry: SchemaReader;
   readonly clock: Clock;
   readonly schemaEpoch?: SchemaEpoch | undefined;
 }
@@ -70,7 +70,7 @@ export interface IndexScope {
 
 /** Holds what one user may read, so it must not be shared between users. */
 export class SchemaIndex {
-  readonly #registry: RegistryClient;
+  readonly #registry: SchemaReader;
   readonly #clock: Clock;
   readonly #epoch: SchemaEpoch | undefined;
   readonly #subject: string;
@@ -143,13 +143,25 @@ export class SchemaIndex {
   }
 
   async #fetch(tag: SchemaTag): Promise<Lookup> {
-    const { candidates, contexts } = await fetchCandidates(this.#registry, tag, this.#context);
+    const context = this.#context ?? (await this.#contextOfUrl());
+    const { candidates, contexts } = await fetchCandidates(this.#registry, tag, context);
     if (typeof tag === 'string' || contexts.length === 1) return { candidates, failure: null };
+    return { candidates, failure: null, contexts, topicContexts: await this.#topicContexts() };
+  }
+
+  /** The URL's context applies unless the topic's subject exists only in others. */
+  async #contextOfUrl(): Promise<string | null> {
+    const preferred = preferredContext(this.#registry);
+    if (preferred === null) return null;
+    const contexts = await this.#topicContexts();
+    return contexts.length === 0 || contexts.includes(preferred) ? preferred : null;
+  }
+
+  async #topicContexts(): Promise<string[]> {
     const name = this.#subject;
     const subjectPrefix = CONTEXT_WILDCARD + name;
     const listed = await unlessUnsupported(this.#registry.subjects({ subjectPrefix, deleted: true }));
-    const subjects = (listed ?? []).filter((subject) => splitSubject(subject).name === name);
-    return { candidates, failure: null, contexts, topicContexts: subjects.map(contextOf) };
+    return (listed ?? []).filter((subject) => splitSubject(subject).name === name).map(contextOf);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Converts a topic's keys and values to the text that is displayed, filtered and exported, and back. */
 import type { Clock } from '../../io/clock.ts';
 import { invalidValue } from '../../schema/format.ts';
-import type { RegistryClient } from '../../schema/registry-client.ts';
+import { absoluteReader, type RegistryClient, type SchemaReader } from '../../schema/registry-client.ts';
 import { SizedCache } from './sized-cache.ts';
 import {
   type CodecOptions,
@@ -35,7 +35,7 @@ export interface CodecDependencies {
 /** Create one for each request or command: it caches what the registry returned to one user. */
 export class TopicCodec {
   readonly topic: string;
-  readonly registry: RegistryClient | null;
+  readonly registry: SchemaReader | null;
   readonly options: CodecOptions;
   readonly #dependencies: CodecDependencies;
   readonly #decoder: SchemaDecoder | null;
@@ -44,7 +44,7 @@ export class TopicCodec {
   #logicalView: TopicCodec | undefined;
 
   constructor(topic: string, dependencies: CodecDependencies, options: CodecOptions = {}) {
-    const { registry } = dependencies;
+    const registry = dependencies.registry && absoluteReader(dependencies.registry);
     this.topic = topic;
     this.registry = registry;
     this.#dependencies = dependencies;

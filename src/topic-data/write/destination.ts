@@ -24,6 +24,8 @@ export interface OutgoingRecord {
   readonly timestampMs?: number | undefined;
   /** Of the parts that we have encoded. */
   readonly schemas?: EncodingSchemas | undefined;
+  /** The topic from which a file says that the record was exported. */
+  readonly exportedFrom?: string | undefined;
 }
 
 /** What the bytes of a key or value do not tell about their schema. */
@@ -33,9 +35,10 @@ export interface EncodingSchema {
   readonly isNamed: boolean;
 }
 
+/** Null marks a part without a schema whose bytes may start like a schema ID. */
 export interface EncodingSchemas {
-  key?: EncodingSchema | undefined;
-  value?: EncodingSchema | undefined;
+  key?: EncodingSchema | null | undefined;
+  value?: EncodingSchema | null | undefined;
 }
 
 /** The user's choices. Without a choice, a record keeps its partition and timestamp if that is harmless. */

@@ -1,7 +1,7 @@
 /** Finds the keys and values that do not use a schema of their topic, which its consumers would misread. */
 import { ClientError } from '../../client/client-error.ts';
 import {
-  absoluteReader,
+  preferredContext,
   type RegisteredSchema,
   RegistryError,
   type SchemaReader,
@@ -9,6 +9,7 @@ import {
   unlessUnsupported,
 } from '../../schema/registry-client.ts';
 import { CONTEXT_WILDCARD, DEFAULT_CONTEXT, qualify, splitSubject } from '../../schema/subjects.ts';
+import { mayResembleSchemaId } from '../codec/format-names.ts';
 import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
 import { chosenContext, isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
@@ -26,6 +27,8 @@ export interface Mismatch {
   readonly part: Part;
   /** Does not name the override. */
   readonly reason: string;
+  /** Whether encoding the part with the topic's schema would help. */
+  readonly needsEncoding: boolean;
 }
 
 /** May return a snapshot. If it cannot tell, it rejects with a `RegistryError` or a `ClientError`. */
@@ -34,7 +37,7 @@ type RegistryOpener = () => Promise<SchemaReader | null>;
 /** The schema ID or GUID of a key or value, with the evidence of what it means. */
 interface Tagged {
   readonly tag: SchemaTag | undefined;
-  readonly schema: EncodingSchema | undefined;
+  readonly schema: EncodingSchema | null | undefined;
   readonly source: RecordSource | undefined;
 }
 
@@ -51,14 +54,12 @@ export class SchemaCheck {
   /** @param options the user's choices for the data, which say nothing about the topic */
   constructor(topic: string, openRegistry: RegistryOpener, options: CodecOptions) {
     this.#openRegistry = openRegistry;
-    this.#checks = (['value', 'key'] as const).map(
-      (part) => new PartCheck(topic, part, chosenContext(options.schemaContext, options[`${part}Subject`])),
-    );
+    this.#checks = (['value', 'key'] as const).map((part) => new PartCheck(topic, part, options));
   }
 
   /** Asks the codec's registry, if it has one. */
   static of({ topic, registry, options }: TopicCodec): SchemaCheck {
-    return new SchemaCheck(topic, () => Promise.resolve(registry && absoluteReader(registry)), options);
+    return new SchemaCheck(topic, () => Promise.resolve(registry), options);
   }
 
   /** Returns null at once if earlier lookups show that the record is fine. */
@@ -84,8 +85,10 @@ export class SchemaCheck {
     let registry: ReturnType<RegistryOpener> | undefined;
     const openOnce: RegistryOpener = () => (registry ??= this.#openRegistry());
     for (const check of this.#checks) {
-      const reason = check.isKnownGood(record, source) ? null : await check.lookUp(record, source, openOnce);
-      if (reason !== null) return { part: check.part, reason };
+      const mismatch = check.isKnownGood(record, source)
+        ? null
+        : await check.lookUp(record, source, openOnce);
+      if (mismatch !== null) return mismatch;
     }
     return null;
   }
@@ -96,9 +99,9 @@ export class SchemaCheck {
  * that is one of the topic's or has been named by the user. Looks up each accepted ID once.
  */
 class PartCheck {
-  readonly part: Part;
   readonly #topic: string;
-  readonly #chosenContext: string | null;
+  readonly #part: Part;
+  readonly #options: CodecOptions;
   /** Undefined until the lookup succeeds. */
   #subject: TopicSubject | null | undefined;
   /** If so, a named schema needs no lookup, for which the user may lack the permission. */
@@ -106,28 +109,27 @@ class PartCheck {
   /** Of accepted IDs only, so it is bounded by the number of the topic's schemas. */
   readonly #candidates = new Map<SchemaTag, readonly Candidate[]>();
 
-  constructor(topic: string, part: Part, context: string | null) {
+  constructor(topic: string, part: Part, options: CodecOptions) {
     this.#topic = topic;
-    this.part = part;
-    this.#chosenContext = context;
+    this.#part = part;
+    this.#options = options;
   }
 
   isKnownGood(record: OutgoingRecord, source: RecordSource | undefined): boolean {
     const subject = this.#subject;
-    if (subject === null || record[this.part] === null) return true;
-    if (this.#hasOneContext && isNamedInDefault(record.schemas?.[this.part])) return true;
+    if (subject === null || record[this.#part] === null) return true;
+    if (this.#hasOneContext && isNamedInDefault(record.schemas?.[this.#part])) return true;
     const data = this.#taggedOf(record, source);
     const known = data.tag === undefined ? undefined : this.#candidates.get(data.tag);
     return subject !== undefined && known !== undefined && this.#judge(subject, data, known) === null;
   }
 
-  /** Returns the reason to refuse the record, or null. */
   async lookUp(
     record: OutgoingRecord,
     source: RecordSource | undefined,
     openRegistry: RegistryOpener,
-  ): Promise<string | null> {
-    const { part } = this;
+  ): Promise<Mismatch | null> {
+    const part = this.#part;
     const topic = this.#topic;
     const data = this.#taggedOf(record, source);
     try {
@@ -139,36 +141,66 @@ class PartCheck {
         if (this.#hasOneContext) return null;
       }
       this.#subject = registry && (await findSubject(registry, topic, part));
-      return this.#subject && (await this.#findProblem(this.#subject, data));
+      const reason = this.#subject && (await this.#findProblem(this.#subject, data));
+      return reason === null ? null : { part, reason, needsEncoding: data.tag === undefined };
     } catch (error) {
       if (!(error instanceof RegistryError || error instanceof ClientError)) throw error;
       const [has, needed] = data.tag === undefined ? ['no schema', 'one'] : [`schema ${data.tag}`, 'another'];
-      return `The ${part} has ${has}, and it is unknown whether ${topic} needs ${needed}. ${error.message}`;
+      const reason = `The ${part} has ${has}, and it is unknown whether ${topic} needs ${needed}. ${error.message}`;
+      return { part, reason, needsEncoding: false };
     }
   }
 
   #taggedOf(record: OutgoingRecord, source: RecordSource | undefined): Tagged {
-    return { tag: frameOf(record, this.part)?.tag, schema: record.schemas?.[this.part], source };
+    const part = this.#part;
+    const { exportedFrom, headers } = record;
+    const schema = record.schemas?.[part];
+    const isPlain = schema === null || mayResembleSchemaId(this.#options[`${part}Format`]);
+    return {
+      tag: isPlain ? undefined : frameOf(record, part)?.tag,
+      schema,
+      source: source ?? (exportedFrom === undefined ? undefined : { topic: exportedFrom, headers }),
+    };
   }
 
-  /** The context of the data, if it is known. To the user and the encoders, the URL's is the default one. */
+  /** Returns null unless we have encoded the data or the user has chosen its context. */
   #contextOf({ registry }: TopicSubject, { schema }: Tagged): string | null {
-    const context = schema?.context ?? this.#chosenContext;
-    return context === DEFAULT_CONTEXT ? registry.urlContext : context;
+    const options = this.#options;
+    return (
+      schema?.context ??
+      chosenContext(options.schemaContext, options[`${this.#part}Subject`], registry.urlContext)
+    );
+  }
+
+  /** Returns the candidates with which the data may have been written. */
+  #possibleSchemas(
+    subject: TopicSubject,
+    data: Tagged,
+    candidates: readonly Candidate[],
+  ): readonly Candidate[] {
+    const chosen = this.#contextOf(subject, data);
+    if (chosen !== null) return candidates.filter(({ context }) => context === chosen);
+    const topics = data.source === undefined ? [] : sourceTopics(data.source.topic, data.source.headers);
+    const registered = registeredFor(candidates, topics, this.#part);
+    const possible = registered.length > 0 ? registered : candidates;
+    const preferred = possible.filter(({ context }) => context === preferredContext(subject.registry));
+    return preferred.length > 0 ? preferred : possible;
   }
 
   async #findProblem(subject: TopicSubject, data: Tagged): Promise<string | null> {
-    const { part } = this;
+    const part = this.#part;
     const { tag } = data;
-    if (tag === undefined)
-      return `${this.#topic} has a ${part} schema, but the ${part} is not encoded with one, so consumers may fail on it`;
+    const home = splitSubject(subject.latest.subject).context;
+    if (tag === undefined) {
+      const where = home === DEFAULT_CONTEXT ? '' : ` in context "${home}"`;
+      return `${this.#topic} has a ${part} schema${where}, but the ${part} is not encoded with one, so consumers may fail on it`;
+    }
     // The index loads the schema parsers, which `produce` otherwise does without.
     const { fetchCandidates } = await import('../codec/schema-index.ts');
-    const preferred = typeof tag === 'string' ? splitSubject(subject.latest.subject).context : null;
     const fetchIn = async (context: string | null): Promise<Candidate[]> =>
       (await unlessNotFound(fetchCandidates(subject.registry, tag, context)))?.candidates ?? [];
-    const candidates = await fetchIn(preferred);
-    const known = this.#contextOf(subject, data);
+    const candidates = await fetchIn(typeof tag === 'string' ? home : null);
+    const known = this.#contextOf(subject, data) ?? preferredContext(subject.registry);
     // Not every registry lists its contexts.
     if (known !== null && !candidates.some(({ context }) => context === known))
       candidates.push(...(await fetchIn(known)));
@@ -178,10 +210,10 @@ class PartCheck {
   }
 
   #judge(subject: TopicSubject, data: Tagged, candidates: readonly Candidate[]): string | null {
-    const { part } = this;
+    const part = this.#part;
     const topic = this.#topic;
     const { latest } = subject;
-    const { tag, source } = data;
+    const { tag } = data;
     const isNamed = data.schema?.isNamed === true;
     const home = splitSubject(latest.subject);
     // A registry answers a consumer from the first context in which the topic has the ID, or else from the
@@ -197,24 +229,19 @@ class PartCheck {
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
     if (resolved === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${home.name}, so consumers may fail on it`;
-    const chosen = this.#contextOf(subject, data);
-    if (chosen === null && candidates.length === 1) return null;
-    const likely =
-      chosen === null && source !== undefined
-        ? registeredFor(candidates, sourceTopics(source.topic, source.headers), part)
-        : candidates.filter(({ context }) => context === (chosen ?? home.context));
-    const possible = chosen === null && likely.length === 0 ? candidates : likely;
+    if (candidates.length === 1 && this.#contextOf(subject, data) === null) return null;
+    const possible = this.#possibleSchemas(subject, data, candidates);
     const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
     if (other === undefined && possible.length > 0) return null;
     return (
-      `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
+      `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? this.#contextOf(subject, data)}", ` +
       `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
       (possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
     );
   }
 }
 
-function isNamedInDefault(schema: EncodingSchema | undefined): boolean {
+function isNamedInDefault(schema: EncodingSchema | null | undefined): boolean {
   return schema?.isNamed === true && schema.context === DEFAULT_CONTEXT;
 }
 

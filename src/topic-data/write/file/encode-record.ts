@@ -16,7 +16,7 @@ export async function encodeRecord(
   { encodings, ...record }: FileRecord,
   codec: TopicCodec,
 ): Promise<OutgoingRecord & { readonly schemas: EncodingSchemas }> {
-  const schemas: EncodingSchemas = {};
+  const schemas: EncodingSchemas = { ...record.schemas };
   const encode = async (part: Part): Promise<Buffer | null> => {
     const bytes = record[part];
     const spec = encodings?.[part];

@@ -5,7 +5,7 @@
 import { nearestName } from '../../../base/nearest-name.ts';
 import { printable } from '../../../base/printable.ts';
 import { SchemaError } from '../../../schema/format.ts';
-import { PLAIN_FORMATS } from '../../codec/format-names.ts';
+import { mayResembleSchemaId, PLAIN_FORMATS } from '../../codec/format-names.ts';
 import type { Part } from '../../codec/formats.ts';
 import { encodePlain } from '../../codec/plain.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
@@ -15,7 +15,7 @@ import { type FileRecord, PARTS, type RecordTemplate } from './record-template.t
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** The fields of exports and `consume --json`. `topic`, `offset` and `deliveryCount` are ignored. */
+/** The fields of exports and `consume --json`. `offset` and `deliveryCount` are ignored. */
 export const RECORD_FIELDS: readonly string[] = [
   'topic',
   'partition',
@@ -32,6 +32,7 @@ export const RECORD_FIELDS: readonly string[] = [
     ['SchemaId', 'SchemaContext', 'MessageName', 'Format'].map((name) => part + name),
   ),
 ];
+const FORMAT_FIELDS = PARTS.map((part) => [part, `${part}Format`] as const);
 const HEADER_FIELDS = ['key', 'value', 'valueBase64'];
 
 /** Field names used by other tools, mapped to ours for "did you mean" suggestions. */
@@ -62,6 +63,8 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
     key: encodingOf(fields, 'key', template),
     value: encodingOf(fields, 'value', template),
   };
+  const { topic: exportedFrom } = fields;
+  const untyped = FORMAT_FIELDS.filter(([, name]) => mayResembleSchemaId(fields[name]));
   return {
     topic: template.topic,
     key: readPart(fields, 'key') ?? template.key,
@@ -70,6 +73,8 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
     ...(partition === null ? {} : { partition }),
     ...(timestampMs === null ? {} : { timestampMs }),
     ...(encodings.key === undefined && encodings.value === undefined ? {} : { encodings }),
+    ...(untyped.length === 0 ? {} : { schemas: Object.fromEntries(untyped.map(([part]) => [part, null])) }),
+    ...(typeof exportedFrom === 'string' ? { exportedFrom } : {}),
   };
 }
 

@@ -1,7 +1,8 @@
 /** Resends one record. The parts that are not edited keep their bytes. */
 import { SchemaError, UNKNOWN_FIELDS } from '../../../schema/format.ts';
-import { PLAIN_FORMATS } from '../../codec/format-names.ts';
+import { mayResembleSchemaId, PLAIN_FORMATS } from '../../codec/format-names.ts';
 import type { Part } from '../../codec/formats.ts';
+import { frameOf } from '../../codec/framing.ts';
 import { encodesToSameBytes, lossOf, specOf } from '../../codec/round-trip.ts';
 import type { EncoderSpec } from '../../codec/schema-encoder.ts';
 import type { TopicCodec } from '../../codec/topic-codec.ts';
@@ -65,8 +66,11 @@ export async function openResend(resend: Resend, context: SourceContext): Promis
     ],
   };
   // A part that stays in its topic unedited is no worse than the original.
-  const checked = (part: Part): Buffer | null =>
-    (resend.to ?? topic) === topic && resend[part] === undefined ? null : item.record[part];
+  const isUnchanged = (part: Part): boolean =>
+    (resend.to ?? topic) === topic &&
+    resend[part] === undefined &&
+    frameOf(original, part)?.tag === frameOf(edited, part)?.tag;
+  const checked = (part: Part): Buffer | null => (isUnchanged(part) ? null : edited[part]);
   await context.requireSchema(
     { ...item.record, key: checked('key'), value: checked('value') },
     { topic, headers: stored.headers },
@@ -114,6 +118,7 @@ async function applyEdits(
       const spec = edit.encoding ?? (await encodingOf(original, part, codec));
       const encoder = await codec.encoder(part, spec, headers);
       if (encoder.schemaContext) schemas[part] = { context: encoder.schemaContext, isNamed: false };
+      else if (mayResembleSchemaId(spec.encoding)) schemas[part] = null;
       return encoder.encode(edit.text, headers);
     } catch (error) {
       if (!(error instanceof SchemaError)) throw error;
@@ -130,10 +135,12 @@ async function encodingOf(original: StoredRecord, part: Part, codec: TopicCodec)
   if (plain !== undefined) return { encoding: plain };
   const decoded = await codec.decode(original, part);
   if (decoded?.failure?.kind === 'registry') throw decoded.failure.cause;
-  if (decoded?.schema) return specOf(decoded.schema);
+  // The context of an ID that could not be decoded is unknown.
+  if (decoded?.schema)
+    return { ...specOf(decoded.schema), ...(decoded.failure && { schemaContext: undefined }) };
   if (format === 'schema') return { encoding: 'schema' };
   if (decoded?.encoding !== 'base64') return { encoding: 'text' };
-  const message = `The original ${part} is binary; specify the format of the new one`;
+  const message = `The original ${part} is binary; set --${part}-format (the encoding in the HTTP API) for the new one`;
   throw new TopicDataError('invalid', 'INVALID_REQUEST', message);
 }
 

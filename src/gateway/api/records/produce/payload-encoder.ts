@@ -1,5 +1,6 @@
 /** Converts the keys, values and headers of a produce request to bytes. */
 import { SchemaError } from '../../../../schema/format.ts';
+import { mayResembleSchemaId } from '../../../../topic-data/codec/format-names.ts';
 import type { Part, RecordHeaders } from '../../../../topic-data/codec/formats.ts';
 import { encodePlain as encodeText } from '../../../../topic-data/codec/plain.ts';
 import type { Encoder } from '../../../../topic-data/codec/schema-encoder.ts';
@@ -16,7 +17,7 @@ type PlainInput = Exclude<PayloadInput, SchemaInput>;
 
 interface Payload {
   readonly bytes: Buffer | null;
-  readonly schema?: EncodingSchema | undefined;
+  readonly schema?: EncodingSchema | null | undefined;
 }
 
 export class PayloadEncoder {
@@ -33,8 +34,12 @@ export class PayloadEncoder {
    * @throws ApiError or RegistryError
    */
   async encode(input: PayloadInput, path: string, part: Part, headers: RecordHeaders): Promise<Payload> {
-    if (input === null || typeof input === 'string' || input.encoding !== 'schema')
-      return { bytes: encodePlain(input, path) };
+    if (input === null || typeof input === 'string') return { bytes: encodePlain(input, path) };
+    if (input.encoding !== 'schema')
+      return {
+        bytes: encodePlain(input, path),
+        schema: mayResembleSchemaId(input.encoding) ? null : undefined,
+      };
     if (this.#codec.registry === null) throw invalidRecord(path, 'no schema registry is configured');
     if (input.schemaId !== undefined && (input.subject ?? input.version) !== undefined)
       throw invalidRecord(path, 'specify either schemaId, or subject and version');

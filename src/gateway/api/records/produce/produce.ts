@@ -55,11 +55,13 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
     if (pacer.isDue) await pacer.pause();
   }
   const mismatch = body.force === true ? null : await SchemaCheck.of(codec).findMismatch(encoded);
-  if (mismatch !== null)
+  if (mismatch !== null) {
+    const remedy = mismatch.needsEncoding ? `the encoding "schema" with the topic's schema, or ` : '';
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
-      `records[${mismatch.index}].${mismatch.part}: ${mismatch.reason}; use the encoding "schema" with the topic's schema, or force=true in the body to write it anyway`,
+      `records[${mismatch.index}].${mismatch.part}: ${mismatch.reason}; use ${remedy}force=true in the body to write it anyway`,
     );
+  }
   const records = spreadKeylessRecords(encoded, topic, caller.ports.random);
 
   const compression = COMPRESSION_NAMES.indexOf(body.compression ?? 'none') as CompressionCodec;
