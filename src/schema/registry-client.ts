@@ -6,6 +6,7 @@ import {
   joinSubject,
   qualify,
   scopeIncludes,
+  splitSubject,
 } from './subjects.ts';
 
 /**
@@ -363,15 +364,20 @@ export function absoluteSubject({ urlContext }: SchemaReader, subject: string): 
 
 /** Returns a reader whose default context is the registry's own, even if the URL selects another. */
 export function absoluteReader(registry: RegistryClient): SchemaReader {
-  if (registry.urlContext === DEFAULT_CONTEXT) return registry;
+  const { urlContext } = registry;
+  if (urlContext === DEFAULT_CONTEXT) return registry;
   const spell = (context = DEFAULT_CONTEXT): string =>
     context === DEFAULT_CONTEXT ? EXPLICIT_DEFAULT : context;
   return {
-    urlContext: registry.urlContext,
-    contexts: () => registry.contexts(),
+    urlContext,
+    contexts: async () => [...new Set([...(await registry.contexts()), urlContext])],
     subjects: (options) => registry.subjects(options),
     idsOfGuid: (guid) => registry.idsOfGuid(guid),
-    version: (subject, ...rest) => registry.version(absoluteSubject(registry, subject), ...rest),
+    version(subject, ...rest) {
+      const { context, name } = splitSubject(subject);
+      // The gateway applies its ACLs to the name as it is sent, and a topic's ACL covers the unqualified one.
+      return registry.version(context === urlContext ? name : absoluteSubject(registry, subject), ...rest);
+    },
     schemaInContext: (id, context) => registry.schemaInContext(id, spell(context)),
     versionsOfId: (id, options) =>
       registry.versionsOfId(id, { ...options, context: spell(options?.context) }),

@@ -30,6 +30,7 @@ const broker = await Broker.start({
     'trial',
     'parked',
     'tagged',
+    'letters',
   ],
   schemaRegistry: true,
 });
@@ -105,7 +106,7 @@ test("a value is written only if its ID means the same schema to the topic's con
   await produce('pay --json --schema-subject parts-value', bytes, 0);
   assert.match(
     await produce('stg --schema-subject :.staging:other-value', '{"other":1}'),
-    /not a version of stg/,
+    /not a version of :.staging:stg-value/,
   );
   await produce('stg --schema-subject short', '{"qty":1}', 0);
   await produce('pay --schema-subject parts-value', '{"id":1}', 0);
@@ -230,16 +231,25 @@ test("a context in the registry's URL is checked like --schema-context", async (
   assert.equal(stdout, '{"count":7}\n'.repeat(2));
 });
 
-test('copied, exported and edited records keep their context, with any URL', async () => {
+test('copied, exported and edited records keep their context, with any URL', async (t) => {
   const url = broker.schemaRegistryUrl.replace(/\/$/, '');
   const staging = `${url}/contexts/.staging`;
   await importSchemas(300, { 'live-value': 'price', ':.staging:trial-value': 'qty' });
-  await odradek('produce live --schema --schema-context .', '{"price":9}', 0, staging);
+  const price = file('live.avsc', order('price'));
+  await odradek(`produce live --schema-file ${price} --schema-context .`, '{"price":9}', 0, staging);
   await odradek('produce trial --schema', '{"qty":7}', 0, staging);
   const exported = async (options: string): Promise<string> =>
     (await odradek(`consume ${options} --from-beginning --json`, '', 0, staging)).stdout;
   assert.deepEqual(JSON.parse(await exported('live --decode')).value, { price: 9 });
   assert.equal(JSON.parse(await exported('trial --decode')).valueSchemaContext, '.staging');
+
+  const headers = [{ key: 'kafka_dlt-original-topic', value: 'live' }];
+  await broker.produce('letters', [{ value: withSchemaId(300, Buffer.of(18)), headers }]);
+  assert.deepEqual(JSON.parse(await exported('letters --decode')).value, { price: 9 });
+  const gateway = await gatewayOf(t, staging);
+  assert.match((await gateway.api('GET', '/schemas/ids/300')).body.schema, /qty/);
+  assert.match((await gateway.api('GET', '/schemas/ids/300?context=.')).body.schema, /price/);
+  assert.equal((await gateway.api('GET', '/topics/live/formats')).body.value.schema.subject, ':.:live-value');
 
   const raw = await exported('trial --schema-registry-url none');
   const anonymous = JSON.stringify({ ...JSON.parse(raw), topic: undefined });
@@ -250,6 +260,8 @@ test('copied, exported and edited records keep their context, with any URL', asy
     ['produce live --json', anonymous, 2, staging, ofStaging],
     ['produce live --json', anonymous, 2, url, /may have schema 300 .* know it; use --force/],
     ['replay copy live --to trial --schema-context . --yes', '', 1, staging, /300 of context "\.", but/],
+    ['replay copy live --to trial --schema-context staging --yes', '', 1, url, /300 of context "\.", but/],
+    ['produce trial', 'plain', 2, url, /use --schema --schema-context .staging to/],
     ['replay record parked -p 0 -o 0 --set-value {"price":1} --yes', '', 1, url, /choose a schema context/],
   ] as const)
     assert.match((await odradek(line, input, code, registryUrl)).stderr, reason);

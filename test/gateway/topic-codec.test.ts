@@ -394,6 +394,31 @@ test("a schema that the user's ACLs hide is neither used nor replaced by a visib
   assert.match(String(body.key.error), /either an int64.*denied/);
 });
 
+test("a gateway whose registry URL has a context applies it, and needs only a topic's ACL for plain records", async (t) => {
+  const url = `${gateway.registryUrl}/contexts/.staging`;
+  const secured = await startTestGateway({
+    bootstrap: `127.0.0.1:${saslPort}`,
+    properties: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
+    overrides: { externalRegistry: { url, inheritsCredentials: false } },
+  });
+  t.after(() => secured.close());
+  await broker.createTopic('logs');
+  const acl = { principal: 'User:app', host: '*', permission: 'ALLOW', resourceType: 'TOPIC' };
+  await gateway.api('POST', '/acls', {
+    acls: [
+      { ...acl, operation: 'WRITE', resourceName: 'logs', patternType: 'LITERAL' },
+      { ...acl, operation: 'READ', resourceName: 'refunds', patternType: 'LITERAL' },
+    ],
+  });
+  const asApp = basicAuth('app', 'secret');
+  const records = [{ key: 'k', value: 'plain' }];
+  assert.equal((await secured.api('POST', '/topics/logs/records', { records }, asApp)).body.failed, 0);
+  assert.match(
+    (await secured.api('GET', '/schemas/ids/1?context=.', undefined, asApp)).body.schema,
+    /refundCents/,
+  );
+});
+
 test("references are resolved in their schema's context, even after a soft deletion", async () => {
   await registry.register('A/%', avro({ f: 'string' }, 'A'));
   await registry.register(':.c:A/%', avro({ f: 'long' }, 'A'));

@@ -69,7 +69,9 @@ export function PayloadView({ title, param, payload, rawPath }: PayloadViewProps
         <h3>{title}</h3>
         <span class="muted">{formatBytes(payload.sizeBytes)}</span>
         <span class="grow">
-          {schemaId !== null && <a href={schemaLink(schemaId, payload.schemaContext)}>Schema {schemaId}</a>}
+          {schemaId !== null && (
+            <a href={schemaLink(schemaId, payload.schemaContext ?? '.')}>Schema {schemaId}</a>
+          )}
         </span>
         <Segmented
           label={`${title} view`}

@@ -28,6 +28,22 @@ export function registeredFor(
   return [];
 }
 
+/**
+ * Returns the candidates with which data from the topics may have been written. The preferred context decides
+ * only among those that the topics' subjects allow.
+ */
+export function likelyCandidates(
+  candidates: readonly Candidate[],
+  topics: readonly string[],
+  part: Part,
+  preferred: string | null,
+): readonly Candidate[] {
+  const registered = registeredFor(candidates, topics, part);
+  const possible = registered.length > 0 ? registered : candidates;
+  const narrowed = possible.filter(({ context }) => context === preferred);
+  return narrowed.length > 0 ? narrowed : possible;
+}
+
 /** Whether TopicNameStrategy or TopicRecordNameStrategy gives a topic this unqualified subject. */
 export function isSubjectOf(subject: string, topic: string, part: Part): boolean {
   if (!subject.startsWith(`${topic}-`)) return false;

@@ -1,5 +1,6 @@
 /** Decodes the keys and values that are tagged with a schema. */
 import { SchemaError } from '../../schema/format.ts';
+import { preferredContext } from '../../schema/registry-client.ts';
 import { DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import { SCHEMA_ENCODINGS } from './format-names.ts';
 import {
@@ -12,7 +13,7 @@ import {
   undecodable,
 } from './formats.ts';
 import type { Frame } from './framing.ts';
-import { chosenContext, registeredFor, sourceTopics } from './schema-choice.ts';
+import { chosenContext, likelyCandidates, registeredFor, sourceTopics } from './schema-choice.ts';
 import {
   type Candidate,
   type IndexDependencies,
@@ -31,6 +32,7 @@ const STALE_WARNING = 'The schema registry is unavailable, so a cached schema wa
 export class SchemaDecoder {
   readonly #topic: string;
   readonly #options: CodecOptions;
+  readonly #preferredContext: string | null;
   /** Separate, so that binary keys cannot use up the lookups of values. */
   readonly #indexes: Readonly<Record<Part, SchemaIndex>>;
 
@@ -47,6 +49,7 @@ export class SchemaDecoder {
       });
     this.#topic = topic;
     this.#options = options;
+    this.#preferredContext = preferredContext(dependencies.registry);
     this.#indexes = { key: indexOf('key'), value: indexOf('value') };
   }
 
@@ -108,7 +111,13 @@ export class SchemaDecoder {
         return undecodable(`Schema ${frame.tag} is not a version of subject ${subject}`);
     }
     if (contexts === undefined) return this.#decodeWithAll(candidates, part, frame, []);
-    const own = registeredFor(candidates, sourceTopics(this.#topic, record.headers), part);
+    const topics = sourceTopics(this.#topic, record.headers);
+    const preferred = this.#preferredContext;
+    if (preferred !== null && (topicContexts.length === 0 || topicContexts.includes(preferred))) {
+      const [likely] = likelyCandidates(candidates, topics, part, preferred);
+      if (likely?.context === preferred) return this.#decodeWith(likely, part, frame);
+    }
+    const own = registeredFor(candidates, topics, part);
     if (own.length > 0)
       return this.#decodeWithAll(own, part, frame, topicContexts.length > 1 ? topicContexts : []);
     if (topicContexts.length === 0) return this.#decodeWithAll(candidates, part, frame, contexts);

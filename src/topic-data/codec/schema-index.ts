@@ -2,7 +2,6 @@
 import type { Clock } from '../../io/clock.ts';
 import { SchemaError } from '../../schema/format.ts';
 import {
-  preferredContext,
   RegistryError,
   RegistryErrorCode,
   type SchemaReader,
@@ -143,25 +142,13 @@ export class SchemaIndex {
   }
 
   async #fetch(tag: SchemaTag): Promise<Lookup> {
-    const context = this.#context ?? (await this.#contextOfUrl());
-    const { candidates, contexts } = await fetchCandidates(this.#registry, tag, context);
+    const { candidates, contexts } = await fetchCandidates(this.#registry, tag, this.#context);
     if (typeof tag === 'string' || contexts.length === 1) return { candidates, failure: null };
-    return { candidates, failure: null, contexts, topicContexts: await this.#topicContexts() };
-  }
-
-  /** The URL's context applies unless the topic's subject exists only in others. */
-  async #contextOfUrl(): Promise<string | null> {
-    const preferred = preferredContext(this.#registry);
-    if (preferred === null) return null;
-    const contexts = await this.#topicContexts();
-    return contexts.length === 0 || contexts.includes(preferred) ? preferred : null;
-  }
-
-  async #topicContexts(): Promise<string[]> {
     const name = this.#subject;
     const subjectPrefix = CONTEXT_WILDCARD + name;
     const listed = await unlessUnsupported(this.#registry.subjects({ subjectPrefix, deleted: true }));
-    return (listed ?? []).filter((subject) => splitSubject(subject).name === name).map(contextOf);
+    const subjects = (listed ?? []).filter((subject) => splitSubject(subject).name === name);
+    return { candidates, failure: null, contexts, topicContexts: subjects.map(contextOf) };
   }
 }
 

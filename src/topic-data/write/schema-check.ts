@@ -8,11 +8,17 @@ import {
   unlessNotFound,
   unlessUnsupported,
 } from '../../schema/registry-client.ts';
-import { CONTEXT_WILDCARD, DEFAULT_CONTEXT, qualify, splitSubject } from '../../schema/subjects.ts';
+import {
+  CONTEXT_WILDCARD,
+  contextOf,
+  DEFAULT_CONTEXT,
+  qualify,
+  splitSubject,
+} from '../../schema/subjects.ts';
 import { mayResembleSchemaId } from '../codec/format-names.ts';
 import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
-import { chosenContext, isSubjectOf, registeredFor, sourceTopics } from '../codec/schema-choice.ts';
+import { chosenContext, isSubjectOf, likelyCandidates, sourceTopics } from '../codec/schema-choice.ts';
 import type { Candidate } from '../codec/schema-index.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
 import type { EncodingSchema, OutgoingRecord } from './destination.ts';
@@ -27,8 +33,8 @@ export interface Mismatch {
   readonly part: Part;
   /** Does not name the override. */
   readonly reason: string;
-  /** Whether encoding the part with the topic's schema would help. */
-  readonly needsEncoding: boolean;
+  /** The context of the topic's schema, if encoding the part with that would help. */
+  readonly encodeIn: string | null;
 }
 
 /** May return a snapshot. If it cannot tell, it rejects with a `RegistryError` or a `ClientError`. */
@@ -142,12 +148,15 @@ class PartCheck {
       }
       this.#subject = registry && (await findSubject(registry, topic, part));
       const reason = this.#subject && (await this.#findProblem(this.#subject, data));
-      return reason === null ? null : { part, reason, needsEncoding: data.tag === undefined };
+      if (reason === null) return null;
+      const encodeIn =
+        this.#subject && data.tag === undefined ? contextOf(this.#subject.latest.subject) : null;
+      return { part, reason, encodeIn };
     } catch (error) {
       if (!(error instanceof RegistryError || error instanceof ClientError)) throw error;
       const [has, needed] = data.tag === undefined ? ['no schema', 'one'] : [`schema ${data.tag}`, 'another'];
       const reason = `The ${part} has ${has}, and it is unknown whether ${topic} needs ${needed}. ${error.message}`;
-      return { part, reason, needsEncoding: false };
+      return { part, reason, encodeIn: null };
     }
   }
 
@@ -163,44 +172,28 @@ class PartCheck {
     };
   }
 
-  /** Returns null unless we have encoded the data or the user has chosen its context. */
+  /** Returns the context that encoded the data, or else the one that the user has chosen. */
   #contextOf({ registry }: TopicSubject, { schema }: Tagged): string | null {
-    const options = this.#options;
+    const { schemaContext } = this.#options;
+    const subject = this.#options[`${this.#part}Subject`];
     return (
       schema?.context ??
-      chosenContext(options.schemaContext, options[`${this.#part}Subject`], registry.urlContext)
+      chosenContext(schemaContext, subject, registry.urlContext) ??
+      preferredContext(registry)
     );
-  }
-
-  /** Returns the candidates with which the data may have been written. */
-  #possibleSchemas(
-    subject: TopicSubject,
-    data: Tagged,
-    candidates: readonly Candidate[],
-  ): readonly Candidate[] {
-    const chosen = this.#contextOf(subject, data);
-    if (chosen !== null) return candidates.filter(({ context }) => context === chosen);
-    const topics = data.source === undefined ? [] : sourceTopics(data.source.topic, data.source.headers);
-    const registered = registeredFor(candidates, topics, this.#part);
-    const possible = registered.length > 0 ? registered : candidates;
-    const preferred = possible.filter(({ context }) => context === preferredContext(subject.registry));
-    return preferred.length > 0 ? preferred : possible;
   }
 
   async #findProblem(subject: TopicSubject, data: Tagged): Promise<string | null> {
     const part = this.#part;
     const { tag } = data;
-    const home = splitSubject(subject.latest.subject).context;
-    if (tag === undefined) {
-      const where = home === DEFAULT_CONTEXT ? '' : ` in context "${home}"`;
-      return `${this.#topic} has a ${part} schema${where}, but the ${part} is not encoded with one, so consumers may fail on it`;
-    }
+    if (tag === undefined)
+      return `${this.#topic} has a ${part} schema, but the ${part} is not encoded with one, so consumers may fail on it`;
     // The index loads the schema parsers, which `produce` otherwise does without.
     const { fetchCandidates } = await import('../codec/schema-index.ts');
     const fetchIn = async (context: string | null): Promise<Candidate[]> =>
       (await unlessNotFound(fetchCandidates(subject.registry, tag, context)))?.candidates ?? [];
-    const candidates = await fetchIn(typeof tag === 'string' ? home : null);
-    const known = this.#contextOf(subject, data) ?? preferredContext(subject.registry);
+    const candidates = await fetchIn(typeof tag === 'string' ? contextOf(subject.latest.subject) : null);
+    const known = this.#contextOf(subject, data);
     // Not every registry lists its contexts.
     if (known !== null && !candidates.some(({ context }) => context === known))
       candidates.push(...(await fetchIn(known)));
@@ -213,7 +206,7 @@ class PartCheck {
     const part = this.#part;
     const topic = this.#topic;
     const { latest } = subject;
-    const { tag } = data;
+    const { tag, source } = data;
     const isNamed = data.schema?.isNamed === true;
     const home = splitSubject(latest.subject);
     // A registry answers a consumer from the first context in which the topic has the ID, or else from the
@@ -228,13 +221,16 @@ class PartCheck {
     // A GUID means the same in every context.
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
     if (resolved === undefined)
-      return `The ${part} has schema ${tag}, which is not a version of ${home.name}, so consumers may fail on it`;
-    if (candidates.length === 1 && this.#contextOf(subject, data) === null) return null;
-    const possible = this.#possibleSchemas(subject, data, candidates);
+      return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
+    const chosen = this.#contextOf(subject, data);
+    // The choice does not overrule the source's subjects, because users also give it for the destination.
+    const possible = data.schema
+      ? candidates.filter(({ context }) => context === chosen)
+      : likelyCandidates(candidates, source ? sourceTopics(source.topic, source.headers) : [], part, chosen);
     const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
     if (other === undefined && possible.length > 0) return null;
     return (
-      `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? this.#contextOf(subject, data)}", ` +
+      `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
       `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
       (possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
     );

@@ -88,7 +88,12 @@ export type SchemaVersion = z.infer<typeof SchemaVersion>;
 
 export const IdParams = z.object({ id: z.coerce.number().int().min(0).max(MAX_INT32) });
 export const IdQuery = z.object({
-  context: z.string().min(1).max(255).default('.').describe('The schema context, such as `.staging`'),
+  context: z
+    .string()
+    .min(1)
+    .max(255)
+    .optional()
+    .describe("Such as `.staging`, or `.` for the default context. Defaults to that of the registry's URL"),
 });
 
 export const SchemaById = z.object({

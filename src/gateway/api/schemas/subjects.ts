@@ -1,5 +1,6 @@
 /** Views of subjects and schemas that combine several registry responses. */
 import {
+  absoluteReader,
   type RegistryClient,
   RegistryError,
   RegistryErrorCode,
@@ -84,7 +85,12 @@ export async function describeVersion(
   return { subject, version, id, ...schemaFields(found), referencedBy, referencedByCount: ids.length };
 }
 
-export async function describeId(registry: RegistryClient, id: number, context: string): Promise<SchemaById> {
+export async function describeId(
+  client: RegistryClient,
+  id: number,
+  context: string = client.urlContext,
+): Promise<SchemaById> {
+  const registry = absoluteReader(client);
   const schema = await registry.schemaInContext(id, context);
   const all = (await unlessHidden(registry.versionsOfId(id, { deleted: true, context }))) ?? [];
   const keyOf = ({ subject, version }: SubjectVersion): string => `${version} ${subject}`;

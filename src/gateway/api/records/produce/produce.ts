@@ -4,6 +4,7 @@ import { ClientError, UnknownOutcomeError } from '../../../../client/client-erro
 import type { TopicInfo } from '../../../../client/metadata-cache.ts';
 import type { Producer, ProducerRecord } from '../../../../client/producer/producer.ts';
 import type { CompressionCodec } from '../../../../io/compute.ts';
+import { DEFAULT_CONTEXT } from '../../../../schema/subjects.ts';
 import {
   type Destination,
   describeDestination,
@@ -56,7 +57,9 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
   }
   const mismatch = body.force === true ? null : await SchemaCheck.of(codec).findMismatch(encoded);
   if (mismatch !== null) {
-    const remedy = mismatch.needsEncoding ? `the encoding "schema" with the topic's schema, or ` : '';
+    const { encodeIn } = mismatch;
+    const schema = encodeIn === DEFAULT_CONTEXT ? "the topic's schema" : `the schemaContext "${encodeIn}"`;
+    const remedy = encodeIn === null ? '' : `the encoding "schema" with ${schema}, or `;
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
       `records[${mismatch.index}].${mismatch.part}: ${mismatch.reason}; use ${remedy}force=true in the body to write it anyway`,
