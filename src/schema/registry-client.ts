@@ -373,15 +373,24 @@ export function absoluteReader(registry: RegistryClient): SchemaReader {
     contexts: async () => [...new Set([...(await registry.contexts()), urlContext])],
     subjects: (options) => registry.subjects(options),
     idsOfGuid: (guid) => registry.idsOfGuid(guid),
-    version(subject, ...rest) {
+    async version(subject, ...rest) {
       const { context, name } = splitSubject(subject);
-      // The gateway applies its ACLs to the name as it is sent, and a topic's ACL covers the unqualified one.
-      return registry.version(context === urlContext ? name : absoluteSubject(registry, subject), ...rest);
+      try {
+        return await registry.version(absoluteSubject(registry, subject), ...rest);
+      } catch (error) {
+        // The gateway authorizes the name as it is sent, and a topic's ACL covers the unqualified one.
+        if (!(context === urlContext && isDenial(error))) throw error;
+        return await registry.version(name, ...rest);
+      }
     },
     schemaInContext: (id, context) => registry.schemaInContext(id, spell(context)),
     versionsOfId: (id, options) =>
       registry.versionsOfId(id, { ...options, context: spell(options?.context) }),
   };
+}
+
+export function isDenial(error: unknown): error is RegistryError {
+  return error instanceof RegistryError && error.status === 403;
 }
 
 /** Returns null instead of throwing a `RegistryError` with status 404. */

@@ -58,6 +58,8 @@ function resourceProblems({ resourceType, resourceName: name, patternType }: Acl
   const type = resourceTypeName(resourceType);
   const problems = nameProblems(type.toLowerCase().replace('_', ' '), name);
   if (problems.length > 0 || type !== 'TOPIC' || TOPIC_NAME.test(name)) return problems;
+  // The registry authorizes the subjects of a context as topics with such names.
+  if (/^:\.[^:]+:/.test(name)) return [];
   return [`No topic can be named "${name}". Use letters, digits, periods, underscores and hyphens.`];
 }
 

@@ -84,8 +84,10 @@ test('every format restores the bytes, and CSV has no formulas', async () => {
           { topic: 't', key: null, keySeparator: null, headers: [], emptyIsNull: false },
         );
         const lines = [...reader.push(Buffer.from(file)), ...reader.end()];
-        const imported = lines.map((line) => line.record);
-        assert.deepEqual(imported, [{ topic: 't', partition, ...record }]);
+        const imported = lines.map((line) => ({ ...line.record, schemas: undefined }));
+        assert.deepEqual(imported, [
+          { topic: 't', exportedFrom: 't', partition, ...record, schemas: undefined },
+        ]);
       },
     ),
     { numRuns: 1000 },

@@ -31,6 +31,7 @@ const broker = await Broker.start({
     'parked',
     'tagged',
     'letters',
+    'live2',
   ],
   schemaRegistry: true,
 });
@@ -234,7 +235,7 @@ test("a context in the registry's URL is checked like --schema-context", async (
 test('copied, exported and edited records keep their context, with any URL', async (t) => {
   const url = broker.schemaRegistryUrl.replace(/\/$/, '');
   const staging = `${url}/contexts/.staging`;
-  await importSchemas(300, { 'live-value': 'price', ':.staging:trial-value': 'qty' });
+  await importSchemas(300, { 'live-value': 'price', 'live2-value': 'price', ':.staging:trial-value': 'qty' });
   const price = file('live.avsc', order('price'));
   await odradek(`produce live --schema-file ${price} --schema-context .`, '{"price":9}', 0, staging);
   await odradek('produce trial --schema', '{"qty":7}', 0, staging);
@@ -251,6 +252,9 @@ test('copied, exported and edited records keep their context, with any URL', asy
   assert.match((await gateway.api('GET', '/schemas/ids/300?context=.')).body.schema, /price/);
   assert.equal((await gateway.api('GET', '/topics/live/formats')).body.value.schema.subject, ':.:live-value');
 
+  const plain = await gateway.api('POST', '/topics/live/records', { records: [{ value: 'plain' }] });
+  assert.match(plain.body.error.message, /with the schemaContext "\."/);
+
   const raw = await exported('trial --schema-registry-url none');
   const anonymous = JSON.stringify({ ...JSON.parse(raw), topic: undefined });
   const ofStaging = /has schema 300 of context ".staging", but .* "\."/;
@@ -261,6 +265,14 @@ test('copied, exported and edited records keep their context, with any URL', asy
     ['produce live --json', anonymous, 2, url, /may have schema 300 .* know it; use --force/],
     ['replay copy live --to trial --schema-context . --yes', '', 1, staging, /300 of context "\.", but/],
     ['replay copy live --to trial --schema-context staging --yes', '', 1, url, /300 of context "\.", but/],
+    [
+      'replay copy live --to live2 --schema-context staging --yes',
+      '',
+      1,
+      url,
+      /300 of context ".staging", but/,
+    ],
+    ['produce live', 'plain', 2, staging, /use --schema --schema-context \. to/],
     ['produce trial', 'plain', 2, url, /use --schema --schema-context .staging to/],
     ['replay record parked -p 0 -o 0 --set-value {"price":1} --yes', '', 1, url, /choose a schema context/],
   ] as const)
@@ -274,6 +286,8 @@ test('copied, exported and edited records keep their context, with any URL', asy
   const { stdout } = await odradek('consume trial --from-beginning --decode', '', 0, url);
   assert.equal(stdout, '{"qty":7}\n'.repeat(5));
   assert.equal((await broker.records('live')).length, 1);
+  const asStaging = '--value-subject :.staging:trial-value --dry-run';
+  await odradek(`replay copy live --to trial ${asStaging}`, '', 0, url);
 });
 
 test('a resend that removes the header with the schema ID is refused', async () => {

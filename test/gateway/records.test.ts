@@ -276,7 +276,12 @@ test('an export is valid input for produce --json and reproduces the bytes', asy
     const lines = (await response.text()).split('\n').slice(0, -1);
     return lines.map((line) => parseJsonRecord(Buffer.from(line), template));
   };
-  const expected = records.map((record) => ({ ...record, topic: 'copy', partition: 0 }));
+  const expected = records.map((record) => ({
+    ...record,
+    topic: 'copy',
+    exportedFrom: 'exported',
+    partition: 0,
+  }));
   assert.deepEqual(await exported(''), expected);
   assert.deepEqual(await exported('q=two'), expected.slice(0, 1));
   assert.deepEqual(await exported('offset=1&limit=1'), expected.slice(1, 2));

@@ -394,19 +394,25 @@ test("a schema that the user's ACLs hide is neither used nor replaced by a visib
   assert.match(String(body.key.error), /either an int64.*denied/);
 });
 
-test("a gateway whose registry URL has a context applies it, and needs only a topic's ACL for plain records", async (t) => {
-  const url = `${gateway.registryUrl}/contexts/.staging`;
-  const secured = await startTestGateway({
-    bootstrap: `127.0.0.1:${saslPort}`,
-    properties: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
-    overrides: { externalRegistry: { url, inheritsCredentials: false } },
-  });
-  t.after(() => secured.close());
+test('a gateway whose registry URL has a context needs no ACLs for other contexts', async (t) => {
+  // A gateway caches ACLs, so each set of them gets its own.
+  const start = async () => {
+    const url = `${gateway.registryUrl}/contexts/.staging`;
+    const started = await startTestGateway({
+      bootstrap: `127.0.0.1:${saslPort}`,
+      properties: { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'PLAIN' },
+      overrides: { externalRegistry: { url, inheritsCredentials: false } },
+    });
+    t.after(() => started.close());
+    return started;
+  };
+  let secured = await start();
   await broker.createTopic('logs');
   const acl = { principal: 'User:app', host: '*', permission: 'ALLOW', resourceType: 'TOPIC' };
   await gateway.api('POST', '/acls', {
     acls: [
       { ...acl, operation: 'WRITE', resourceName: 'logs', patternType: 'LITERAL' },
+      { ...acl, operation: 'READ', resourceName: 'logs', patternType: 'LITERAL' },
       { ...acl, operation: 'READ', resourceName: 'refunds', patternType: 'LITERAL' },
     ],
   });
@@ -417,6 +423,23 @@ test("a gateway whose registry URL has a context applies it, and needs only a to
     (await secured.api('GET', '/schemas/ids/1?context=.', undefined, asApp)).body.schema,
     /refundCents/,
   );
+
+  const ofContext = { ...acl, operation: 'READ', resourceName: ':.staging:', patternType: 'PREFIXED' };
+  assert.deepEqual((await gateway.api('POST', '/acls', { acls: [ofContext] })).body, {});
+  secured = await start();
+  const hiddenId = await registry.register('secret-key', avro({ secret: 'long' }));
+  const key = { encoding: 'int64', data: String(hiddenId * 2 ** 24) };
+  const value = { encoding: 'schema', subject: ':.staging:flags-value', data: '{"isSet":true}' };
+  const written = await secured.api(
+    'POST',
+    '/topics/logs/records',
+    { records: [{ partition: 0, key, value }] },
+    asApp,
+  );
+  assert.equal(written.status, 200, JSON.stringify(written.body));
+  const path = `/topics/logs/records/0/${written.body.results[0].offset}`;
+  const { body } = await secured.api('GET', path, undefined, asApp);
+  assert.deepEqual([body.key.error, body.value.data], [null, '{"isSet":true}']);
 });
 
 test("references are resolved in their schema's context, even after a soft deletion", async () => {

@@ -3,7 +3,6 @@ import { isOperationalError } from '../../base/printable.ts';
 import { type InputSource, inputSource } from '../../io/process/streams.ts';
 import type { RecordEncoder } from '../schemas/record-encoder.ts';
 import type { Clock } from '../../io/clock.ts';
-import { DEFAULT_CONTEXT } from '../../schema/subjects.ts';
 import { rejectionOf, WriteRefusal } from '../../topic-data/write/destination.ts';
 import type { SchemaCheck } from '../../topic-data/write/schema-check.ts';
 import type { TargetTopic } from './target-topic.ts';
@@ -184,10 +183,11 @@ export class Input {
   async #checkSchema(records: readonly InputRecord[], beforeWriting: boolean): Promise<void> {
     const mismatch = await this.#options.schemaCheck?.findMismatch(records.map(({ record }) => record));
     if (!mismatch) return;
-    const { part, encodeIn } = mismatch;
-    const options =
-      SCHEMA_OPTIONS[part] + (encodeIn === DEFAULT_CONTEXT ? '' : ` --schema-context ${encodeIn}`);
-    const remedy = encodeIn === null ? '' : `${options} to encode it with the topic's schema, or `;
+    const { part, encoding } = mismatch;
+    const context = encoding?.schemaContext ? ` --schema-context ${encoding.schemaContext}` : '';
+    const remedy = encoding
+      ? `${SCHEMA_OPTIONS[part]}${context} to encode it with the topic's schema, or `
+      : '';
     const reason = `${mismatch.reason}; use ${remedy}--force to write it anyway`;
     throw unwritable(records[mismatch.index]?.lineNumber ?? null, reason, beforeWriting);
   }

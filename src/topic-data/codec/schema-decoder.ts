@@ -112,12 +112,15 @@ export class SchemaDecoder {
     }
     if (contexts === undefined) return this.#decodeWithAll(candidates, part, frame, []);
     const topics = sourceTopics(this.#topic, record.headers);
+    const own = registeredFor(candidates, topics, part);
     const preferred = this.#preferredContext;
-    if (preferred !== null && (topicContexts.length === 0 || topicContexts.includes(preferred))) {
+    if (
+      preferred !== null &&
+      (own.length > 0 || topicContexts.length === 0 || topicContexts.includes(preferred))
+    ) {
       const [likely] = likelyCandidates(candidates, topics, part, preferred);
       if (likely?.context === preferred) return this.#decodeWith(likely, part, frame);
     }
-    const own = registeredFor(candidates, topics, part);
     if (own.length > 0)
       return this.#decodeWithAll(own, part, frame, topicContexts.length > 1 ? topicContexts : []);
     if (topicContexts.length === 0) return this.#decodeWithAll(candidates, part, frame, contexts);

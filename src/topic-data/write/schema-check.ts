@@ -1,6 +1,7 @@
 /** Finds the keys and values that do not use a schema of their topic, which its consumers would misread. */
 import { ClientError } from '../../client/client-error.ts';
 import {
+  isDenial,
   preferredContext,
   type RegisteredSchema,
   RegistryError,
@@ -33,8 +34,8 @@ export interface Mismatch {
   readonly part: Part;
   /** Does not name the override. */
   readonly reason: string;
-  /** The context of the topic's schema, if encoding the part with that would help. */
-  readonly encodeIn: string | null;
+  /** Set if encoding the part with the topic's schema would help. Has the context if that must be named. */
+  readonly encoding?: { readonly schemaContext: string | null };
 }
 
 /** May return a snapshot. If it cannot tell, it rejects with a `RegistryError` or a `ClientError`. */
@@ -147,16 +148,21 @@ class PartCheck {
         if (this.#hasOneContext) return null;
       }
       this.#subject = registry && (await findSubject(registry, topic, part));
-      const reason = this.#subject && (await this.#findProblem(this.#subject, data));
-      if (reason === null) return null;
-      const encodeIn =
-        this.#subject && data.tag === undefined ? contextOf(this.#subject.latest.subject) : null;
-      return { part, reason, encodeIn };
+      const subject = this.#subject;
+      const reason = subject && (await this.#findProblem(subject, data));
+      if (subject === null || reason === null) return null;
+      if (data.tag !== undefined) return { part, reason };
+      const home = contextOf(subject.latest.subject);
+      return {
+        part,
+        reason,
+        encoding: { schemaContext: home === subject.registry.urlContext ? null : home },
+      };
     } catch (error) {
       if (!(error instanceof RegistryError || error instanceof ClientError)) throw error;
       const [has, needed] = data.tag === undefined ? ['no schema', 'one'] : [`schema ${data.tag}`, 'another'];
       const reason = `The ${part} has ${has}, and it is unknown whether ${topic} needs ${needed}. ${error.message}`;
-      return { part, reason, encodeIn: null };
+      return { part, reason };
     }
   }
 
@@ -183,6 +189,20 @@ class PartCheck {
     );
   }
 
+  /** Returns the candidates with which the data may have been written. */
+  #possibleSchemas(
+    { schema, source }: Tagged,
+    chosen: string | null,
+    candidates: readonly Candidate[],
+  ): readonly Candidate[] {
+    const inChosen = candidates.filter(({ context }) => context === chosen);
+    if (schema || this.#options[`${this.#part}Subject`] !== undefined) return inChosen;
+    const topics = source === undefined ? [] : sourceTopics(source.topic, source.headers);
+    const likely = likelyCandidates(candidates, topics, this.#part, chosen);
+    // If the option contradicts the source's subjects, the user may have meant the destination's context.
+    return this.#options.schemaContext === undefined ? likely : [...new Set([...inChosen, ...likely])];
+  }
+
   async #findProblem(subject: TopicSubject, data: Tagged): Promise<string | null> {
     const part = this.#part;
     const { tag } = data;
@@ -206,7 +226,7 @@ class PartCheck {
     const part = this.#part;
     const topic = this.#topic;
     const { latest } = subject;
-    const { tag, source } = data;
+    const { tag } = data;
     const isNamed = data.schema?.isNamed === true;
     const home = splitSubject(latest.subject);
     // A registry answers a consumer from the first context in which the topic has the ID, or else from the
@@ -223,16 +243,15 @@ class PartCheck {
     if (resolved === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
     const chosen = this.#contextOf(subject, data);
-    // The choice does not overrule the source's subjects, because users also give it for the destination.
-    const possible = data.schema
-      ? candidates.filter(({ context }) => context === chosen)
-      : likelyCandidates(candidates, source ? sourceTopics(source.topic, source.headers) : [], part, chosen);
+    const possible = this.#possibleSchemas(data, chosen, candidates);
     const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
     if (other === undefined && possible.length > 0) return null;
     return (
       `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
       `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
-      (possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
+      (possible.length > 1
+        ? `; choose the ${part}'s ${chosen === null ? 'schema context' : 'subject'} if you know it`
+        : '')
     );
   }
 }
@@ -250,10 +269,11 @@ async function findSubject(registry: SchemaReader, topic: string, part: Part): P
   const name = `${topic}-${part}`;
   let denial: RegistryError | null = null;
   try {
-    return { registry, latest: await registry.version(qualify(name, registry.urlContext)) };
+    const latest = await unlessNotFound(registry.version(qualify(name, registry.urlContext)));
+    if (latest !== null) return { registry, latest };
   } catch (error) {
-    if (!(error instanceof RegistryError && [403, 404].includes(error.status))) throw error;
-    if (error.status === 403) denial = error;
+    if (!isDenial(error)) throw error;
+    denial = error;
   }
   const listed = await unlessUnsupported(registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name }));
   const subject = listed?.find((each) => splitSubject(each).name === name);

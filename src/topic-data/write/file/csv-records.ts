@@ -15,7 +15,7 @@ import {
 import { type ApostropheMode, type FileRecord, PARTS, type RecordTemplate } from './record-template.ts';
 
 const COLUMNS: readonly string[] = [...RECORD_FIELDS, 'timestamp'];
-const IGNORED_COLUMNS: readonly string[] = ['topic', 'offset', 'deliveryCount'];
+const IGNORED_COLUMNS: readonly string[] = ['offset', 'deliveryCount'];
 const INTEGER_COLUMNS: readonly string[] = ['partition', 'timestampMs', 'keySchemaId', 'valueSchemaId'];
 /** pandas writes an integer column that has empty cells as `1.0`. */
 const INTEGER = /^-?\d+(\.0+)?$/;
@@ -70,7 +70,8 @@ export class CsvRecords {
     const fields: Record<string, unknown> = {};
     for (const [i, written] of cells.entries()) {
       const name = columns[i] ?? '';
-      if (IGNORED_COLUMNS.includes(name)) continue;
+      if (name === 'topic') fields[name] = written;
+      if (name === 'topic' || IGNORED_COLUMNS.includes(name)) continue;
       const cell = written === null ? null : this.#unguard(written, i + 1);
       const text = cell?.trim() ?? '';
       if (name === 'key' || name === 'value') fields[name] = cell;

@@ -4,7 +4,6 @@ import { ClientError, UnknownOutcomeError } from '../../../../client/client-erro
 import type { TopicInfo } from '../../../../client/metadata-cache.ts';
 import type { Producer, ProducerRecord } from '../../../../client/producer/producer.ts';
 import type { CompressionCodec } from '../../../../io/compute.ts';
-import { DEFAULT_CONTEXT } from '../../../../schema/subjects.ts';
 import {
   type Destination,
   describeDestination,
@@ -57,9 +56,11 @@ export async function produce(context: ProduceContext): Promise<ProduceResponse>
   }
   const mismatch = body.force === true ? null : await SchemaCheck.of(codec).findMismatch(encoded);
   if (mismatch !== null) {
-    const { encodeIn } = mismatch;
-    const schema = encodeIn === DEFAULT_CONTEXT ? "the topic's schema" : `the schemaContext "${encodeIn}"`;
-    const remedy = encodeIn === null ? '' : `the encoding "schema" with ${schema}, or `;
+    const { encoding } = mismatch;
+    const schema = encoding?.schemaContext
+      ? `the schemaContext "${encoding.schemaContext}"`
+      : "the topic's schema";
+    const remedy = encoding ? `the encoding "schema" with ${schema}, or ` : '';
     throw new WriteRefusal(
       'SCHEMA_MISMATCH',
       `records[${mismatch.index}].${mismatch.part}: ${mismatch.reason}; use ${remedy}force=true in the body to write it anyway`,
