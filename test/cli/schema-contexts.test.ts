@@ -256,13 +256,14 @@ test('copied, exported and edited records keep their context, with any URL', asy
   assert.match(plain.body.error.message, /with the schemaContext "\."/);
 
   const raw = await exported('trial --schema-registry-url none');
+  const fromParked = JSON.stringify({ ...JSON.parse(raw), topic: 'parked' });
   const anonymous = JSON.stringify({ ...JSON.parse(raw), topic: undefined });
   const ofStaging = /has schema 300 of context ".staging", but .* "\."/;
   await odradek('replay copy trial --to parked --yes', '', 0, staging);
   for (const [line, input, code, registryUrl, reason] of [
     [`replay import ${file('raw.jsonl', raw)} --to live --yes`, '', 1, url, ofStaging],
     ['produce live --json', anonymous, 2, staging, ofStaging],
-    ['produce live --json', anonymous, 2, url, /may have schema 300 .* know it; use --force/],
+    ['produce live --json', fromParked, 2, url, /may have schema 300 .* know it; use --force/],
     ['replay copy live --to trial --schema-context . --yes', '', 1, staging, /300 of context "\.", but/],
     ['replay copy live --to trial --schema-context staging --yes', '', 1, url, /300 of context "\.", but/],
     [
@@ -279,12 +280,13 @@ test('copied, exported and edited records keep their context, with any URL', asy
     assert.match((await odradek(line, input, code, registryUrl)).stderr, reason);
 
   await odradek('produce trial --json', raw, 0, url);
-  await odradek('produce trial --json --schema-context staging', anonymous, 0, url);
+  await odradek('produce trial --json --schema-context staging', fromParked, 0, url);
+  await odradek('produce trial --json', anonymous, 0, url);
   await odradek('replay copy parked --to trial --yes', '', 0, staging);
   const decoded = file('decoded.jsonl', await exported('trial -n 1 --decode'));
   await odradek(`replay import ${decoded} --to trial --schema --schema-context staging --yes`, '', 0, url);
   const { stdout } = await odradek('consume trial --from-beginning --decode', '', 0, url);
-  assert.equal(stdout, '{"qty":7}\n'.repeat(5));
+  assert.equal(stdout, '{"qty":7}\n'.repeat(6));
   assert.equal((await broker.records('live')).length, 1);
   const asStaging = '--value-subject :.staging:trial-value --dry-run';
   await odradek(`replay copy live --to trial ${asStaging}`, '', 0, url);

@@ -242,7 +242,8 @@ class PartCheck {
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
     if (resolved === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
-    const chosen = this.#contextOf(subject, data);
+    // Bytes that come from no topic were serialized for this one.
+    const chosen = this.#contextOf(subject, data) ?? (data.source === undefined ? home.context : null);
     const possible = this.#possibleSchemas(data, chosen, candidates);
     const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
     if (other === undefined && possible.length > 0) return null;
