@@ -31,6 +31,7 @@ const broker = await Broker.start({
     'parked',
     'tagged',
     'letters',
+    'carts',
     'live2',
   ],
   schemaRegistry: true,
@@ -235,7 +236,13 @@ test("a context in the registry's URL is checked like --schema-context", async (
 test('copied, exported and edited records keep their context, with any URL', async (t) => {
   const url = broker.schemaRegistryUrl.replace(/\/$/, '');
   const staging = `${url}/contexts/.staging`;
-  await importSchemas(300, { 'live-value': 'price', 'live2-value': 'price', ':.staging:trial-value': 'qty' });
+  await importSchemas(300, {
+    'live-value': 'price',
+    'live2-value': 'price',
+    'carts-common': 'price',
+    ':.staging:carts-value': 'qty',
+    ':.staging:trial-value': 'qty',
+  });
   const price = file('live.avsc', order('price'));
   await odradek(`produce live --schema-file ${price} --schema-context .`, '{"price":9}', 0, staging);
   await odradek('produce trial --schema', '{"qty":7}', 0, staging);
@@ -273,6 +280,8 @@ test('copied, exported and edited records keep their context, with any URL', asy
       url,
       /300 of context ".staging", but/,
     ],
+    ['replay copy trial --to live --value-subject live-value --yes', '', 1, url, /300 of context ".staging"/],
+    ['replay copy live --to carts --yes', '', 1, url, /300 of context "\.", but/],
     ['produce live', 'plain', 2, staging, /use --schema --schema-context \. to/],
     ['produce trial', 'plain', 2, url, /use --schema --schema-context .staging to/],
     ['replay record parked -p 0 -o 0 --set-value {"price":1} --yes', '', 1, url, /choose a schema context/],
@@ -288,8 +297,6 @@ test('copied, exported and edited records keep their context, with any URL', asy
   const { stdout } = await odradek('consume trial --from-beginning --decode', '', 0, url);
   assert.equal(stdout, '{"qty":7}\n'.repeat(6));
   assert.equal((await broker.records('live')).length, 1);
-  const asStaging = '--value-subject :.staging:trial-value --dry-run';
-  await odradek(`replay copy live --to trial ${asStaging}`, '', 0, url);
 });
 
 test('a resend that removes the header with the schema ID is refused', async () => {

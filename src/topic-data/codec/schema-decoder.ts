@@ -1,6 +1,6 @@
 /** Decodes the keys and values that are tagged with a schema. */
 import { SchemaError } from '../../schema/format.ts';
-import { preferredContext } from '../../schema/registry-client.ts';
+import { isDenial, preferredContext } from '../../schema/registry-client.ts';
 import { DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import { SCHEMA_ENCODINGS } from './format-names.ts';
 import {
@@ -83,16 +83,21 @@ export class SchemaDecoder {
     const isOwn = ({ subjects }: Candidate): boolean =>
       part === 'value' || topics.some((topic) => subjects.includes(`${topic}-key`));
     if (registeredFor(candidates, topics, part).some(isOwn)) return outcome;
+    // A user who selects a context in the URL often may read no other.
+    const preferred = this.#preferredContext;
+    const relevant = candidates.filter(
+      ({ context, schema }) => context === (preferred ?? context) || !isDenial(schema),
+    );
     const isPlausibleKey = (candidate: Candidate): boolean =>
       (candidate.subjects.length === 0 || candidate.subjects.some((name) => !name.endsWith('-value'))) &&
       isDecoded(this.#decodeWith(candidate, part, frame));
     const doubt =
       `An 8-byte ${part} is either an int64 or data of schema ${frame.tag}, which is not one of the topic's; ` +
       `set --${part}-format (${part}Format in the HTTP API) to schema or int64`;
-    if (part === 'value' || candidates.some(isPlausibleKey))
+    if (part === 'value' || relevant.some(isPlausibleKey))
       return isDecoded(outcome) ? undecodable(doubt) : outcome;
     // A schema that cannot be loaded might fit.
-    const error = candidates.map(({ schema }) => schema).find((schema) => schema instanceof Error);
+    const error = relevant.map(({ schema }) => schema).find((schema) => schema instanceof Error);
     return error === undefined ? null : undecodable(`${doubt}. ${loadFailure(frame.tag, error).message}`);
   }
 

@@ -2,8 +2,6 @@
 import type { Clock } from '../../io/clock.ts';
 import { SchemaError } from '../../schema/format.ts';
 import {
-  isDenial,
-  preferredContext,
   RegistryError,
   RegistryErrorCode,
   type SchemaReader,
@@ -177,13 +175,10 @@ export async function fetchCandidates(
   }
   locations.sort((a, b) => Number(b.context === context) - Number(a.context === context));
   const contexts = locations.map((location) => location.context);
-  const preferred = context === null ? preferredContext(registry) : null;
-  // A user who selects a context in the URL often may read no other.
-  const isIncidental = (name: string): boolean => preferred !== null && name !== preferred;
   const candidates: Candidate[] = [];
   for (const location of locations) {
     const candidate = await fetchCandidate(registry, location.id, location.context);
-    if (candidate === null || (isIncidental(location.context) && isDenial(candidate.schema))) continue;
+    if (candidate === null) continue;
     if (typeof tag === 'string' && candidate.schema instanceof StoredSchema)
       return { candidates: [{ ...candidate, guid: tag }], contexts };
     candidates.push(candidate);

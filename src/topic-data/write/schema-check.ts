@@ -196,11 +196,12 @@ class PartCheck {
     candidates: readonly Candidate[],
   ): readonly Candidate[] {
     const inChosen = candidates.filter(({ context }) => context === chosen);
-    if (schema || this.#options[`${this.#part}Subject`] !== undefined) return inChosen;
+    if (schema) return inChosen;
     const topics = source === undefined ? [] : sourceTopics(source.topic, source.headers);
     const likely = likelyCandidates(candidates, topics, this.#part, chosen);
-    // If the option contradicts the source's subjects, the user may have meant the destination's context.
-    return this.#options.schemaContext === undefined ? likely : [...new Set([...inChosen, ...likely])];
+    const hasOption = (this.#options.schemaContext ?? this.#options[`${this.#part}Subject`]) !== undefined;
+    // If an option contradicts the source's subjects, the user may have meant it for the destination.
+    return hasOption ? [...new Set([...inChosen, ...likely])] : likely;
   }
 
   async #findProblem(subject: TopicSubject, data: Tagged): Promise<string | null> {
@@ -231,11 +232,11 @@ class PartCheck {
     const home = splitSubject(latest.subject);
     // A registry answers a consumer from the first context in which the topic has the ID, or else from the
     // default one.
-    const own = candidates.find(
-      ({ context, id, subjects }) =>
-        (context === home.context && id === latest.id) ||
-        subjects.some((name) => name === home.name || isSubjectOf(name, topic, part)),
-    );
+    const own =
+      candidates.find(
+        ({ context, id, subjects }) =>
+          (context === home.context && id === latest.id) || subjects.includes(home.name),
+      ) ?? candidates.find(({ subjects }) => subjects.some((name) => isSubjectOf(name, topic, part)));
     const resolved =
       own ?? (isNamed ? candidates.find(({ context }) => context === DEFAULT_CONTEXT) : undefined);
     // A GUID means the same in every context.
@@ -250,9 +251,7 @@ class PartCheck {
     return (
       `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
       `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
-      (possible.length > 1
-        ? `; choose the ${part}'s ${chosen === null ? 'schema context' : 'subject'} if you know it`
-        : '')
+      (chosen === null && possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
     );
   }
 }
