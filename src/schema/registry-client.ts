@@ -1,6 +1,8 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
 import {
+  CONTEXT_WILDCARD,
+  contextOf,
   DEFAULT_CONTEXT,
   hasSurroundingWhitespace,
   joinSubject,
@@ -387,6 +389,18 @@ export function absoluteReader(registry: RegistryClient): SchemaReader {
     versionsOfId: (id, options) =>
       registry.versionsOfId(id, { ...options, context: spell(options?.context) }),
   };
+}
+
+/** Returns the contexts in which the user may read a subject. */
+export async function contextsWith(
+  registry: SchemaReader,
+  name: string,
+  deleted: boolean,
+): Promise<string[]> {
+  const listed = await unlessUnsupported(
+    registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name, deleted }),
+  );
+  return (listed ?? []).filter((subject) => splitSubject(subject).name === name).map(contextOf);
 }
 
 export function isDenial(error: unknown): error is RegistryError {

@@ -233,9 +233,8 @@ test("a context in the registry's URL is checked like --schema-context", async (
   assert.equal(stdout, '{"count":7}\n'.repeat(2));
 });
 
-test('copied, exported and edited records keep their context, with any URL', async (t) => {
-  const url = broker.schemaRegistryUrl.replace(/\/$/, '');
-  const staging = `${url}/contexts/.staging`;
+/** `live` is in the default context and `trial` in `.staging`. Each gets one record with the ID 300. */
+async function produceWithSameId(staging: string): Promise<void> {
   await importSchemas(300, {
     'live-value': 'price',
     'live2-value': 'price',
@@ -243,9 +242,16 @@ test('copied, exported and edited records keep their context, with any URL', asy
     ':.staging:carts-value': 'qty',
     ':.staging:trial-value': 'qty',
   });
+  await importSchemas(301, { 'elsewhere-value': 'place' });
   const price = file('live.avsc', order('price'));
   await odradek(`produce live --schema-file ${price} --schema-context .`, '{"price":9}', 0, staging);
   await odradek('produce trial --schema', '{"qty":7}', 0, staging);
+}
+
+test('copied, exported and edited records keep their context, with any URL', async (t) => {
+  const url = broker.schemaRegistryUrl.replace(/\/$/, '');
+  const staging = `${url}/contexts/.staging`;
+  await produceWithSameId(staging);
   const exported = async (options: string): Promise<string> =>
     (await odradek(`consume ${options} --from-beginning --json`, '', 0, staging)).stdout;
   assert.deepEqual(JSON.parse(await exported('live --decode')).value, { price: 9 });
@@ -263,14 +269,14 @@ test('copied, exported and edited records keep their context, with any URL', asy
   assert.match(plain.body.error.message, /with the schemaContext "\."/);
 
   const raw = await exported('trial --schema-registry-url none');
-  const fromParked = JSON.stringify({ ...JSON.parse(raw), topic: 'parked' });
-  const anonymous = JSON.stringify({ ...JSON.parse(raw), topic: undefined });
+  const from = (topic?: string, fields = {}) => JSON.stringify({ ...JSON.parse(raw), topic, ...fields });
+  const deadLetter = from(undefined, { headers: [{ key: 'kafka_dlt-original-topic', value: 'trial' }] });
   const ofStaging = /has schema 300 of context ".staging", but .* "\."/;
   await odradek('replay copy trial --to parked --yes', '', 0, staging);
   for (const [line, input, code, registryUrl, reason] of [
     [`replay import ${file('raw.jsonl', raw)} --to live --yes`, '', 1, url, ofStaging],
-    ['produce live --json', anonymous, 2, staging, ofStaging],
-    ['produce live --json', fromParked, 2, url, /may have schema 300 .* know it; use --force/],
+    ['produce live --json', from(), 2, staging, ofStaging],
+    ['produce live --json', from('parked'), 2, url, /may have schema 300 .* know it; use --force/],
     ['replay copy live --to trial --schema-context . --yes', '', 1, staging, /300 of context "\.", but/],
     ['replay copy live --to trial --schema-context staging --yes', '', 1, url, /300 of context "\.", but/],
     [
@@ -282,6 +288,15 @@ test('copied, exported and edited records keep their context, with any URL', asy
     ],
     ['replay copy trial --to live --value-subject live-value --yes', '', 1, url, /300 of context ".staging"/],
     ['replay copy live --to carts --yes', '', 1, url, /300 of context "\.", but/],
+    [
+      `replay import ${file('foreign.jsonl', from('elsewhere'))} --to trial --yes`,
+      '',
+      1,
+      staging,
+      /300 of context "\.", but/,
+    ],
+    ['produce live --json', deadLetter, 2, url, ofStaging],
+    ['replay copy trial --to carts --yes', '', 1, url, ofStaging],
     ['produce live', 'plain', 2, staging, /use --schema --schema-context \. to/],
     ['produce trial', 'plain', 2, url, /use --schema --schema-context .staging to/],
     ['replay record parked -p 0 -o 0 --set-value {"price":1} --yes', '', 1, url, /choose a schema context/],
@@ -289,8 +304,8 @@ test('copied, exported and edited records keep their context, with any URL', asy
     assert.match((await odradek(line, input, code, registryUrl)).stderr, reason);
 
   await odradek('produce trial --json', raw, 0, url);
-  await odradek('produce trial --json --schema-context staging', fromParked, 0, url);
-  await odradek('produce trial --json', anonymous, 0, url);
+  await odradek('produce trial --json --schema-context staging', from('parked'), 0, url);
+  await odradek('produce trial --json', from(), 0, url);
   await odradek('replay copy parked --to trial --yes', '', 0, staging);
   const decoded = file('decoded.jsonl', await exported('trial -n 1 --decode'));
   await odradek(`replay import ${decoded} --to trial --schema --schema-context staging --yes`, '', 0, url);

@@ -11,8 +11,9 @@ import type { Candidate } from './schema-index.ts';
 const SOURCE_TOPIC_HEADERS = DEAD_LETTER_PREFIXES.map((prefix) => `${prefix}topic`);
 
 /** Returns the topics for which a record may have been serialized, the likeliest first. */
-export function sourceTopics(topic: string, headers: RecordHeaders): string[] {
-  return [...SOURCE_TOPIC_HEADERS.flatMap((name) => lastHeader(headers, name)?.toString() ?? []), topic];
+export function sourceTopics(topic: string | undefined, headers: RecordHeaders): string[] {
+  const named = SOURCE_TOPIC_HEADERS.map((name) => lastHeader(headers, name)?.toString());
+  return [...named, topic].filter((name) => name !== undefined);
 }
 
 /** Returns the candidates that are registered for the first of the topics that has any. */

@@ -2,13 +2,14 @@
 import type { Clock } from '../../io/clock.ts';
 import { SchemaError } from '../../schema/format.ts';
 import {
+  contextsWith,
   RegistryError,
   RegistryErrorCode,
   type SchemaReader,
   unlessUnsupported,
 } from '../../schema/registry-client.ts';
 import { SizedCache } from './sized-cache.ts';
-import { CONTEXT_WILDCARD, contextOf, splitSubject } from '../../schema/subjects.ts';
+import { splitSubject } from '../../schema/subjects.ts';
 import { type DecodeFailure, type Part, undecodable } from './formats.ts';
 import type { SchemaTag } from './framing.ts';
 import type { SchemaEpoch } from './schema-epoch.ts';
@@ -144,11 +145,8 @@ export class SchemaIndex {
   async #fetch(tag: SchemaTag): Promise<Lookup> {
     const { candidates, contexts } = await fetchCandidates(this.#registry, tag, this.#context);
     if (typeof tag === 'string' || contexts.length === 1) return { candidates, failure: null };
-    const name = this.#subject;
-    const subjectPrefix = CONTEXT_WILDCARD + name;
-    const listed = await unlessUnsupported(this.#registry.subjects({ subjectPrefix, deleted: true }));
-    const subjects = (listed ?? []).filter((subject) => splitSubject(subject).name === name);
-    return { candidates, failure: null, contexts, topicContexts: subjects.map(contextOf) };
+    const topicContexts = await contextsWith(this.#registry, this.#subject, true);
+    return { candidates, failure: null, contexts, topicContexts };
   }
 }
 

@@ -1,25 +1,25 @@
 /** Finds the keys and values that do not use a schema of their topic, which its consumers would misread. */
 import { ClientError } from '../../client/client-error.ts';
 import {
+  contextsWith,
   isDenial,
   preferredContext,
   type RegisteredSchema,
   RegistryError,
   type SchemaReader,
   unlessNotFound,
-  unlessUnsupported,
 } from '../../schema/registry-client.ts';
-import {
-  CONTEXT_WILDCARD,
-  contextOf,
-  DEFAULT_CONTEXT,
-  qualify,
-  splitSubject,
-} from '../../schema/subjects.ts';
+import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from '../../schema/subjects.ts';
 import { mayResembleSchemaId } from '../codec/format-names.ts';
 import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
-import { chosenContext, isSubjectOf, likelyCandidates, sourceTopics } from '../codec/schema-choice.ts';
+import {
+  chosenContext,
+  isSubjectOf,
+  likelyCandidates,
+  registeredFor,
+  sourceTopics,
+} from '../codec/schema-choice.ts';
 import type { Candidate } from '../codec/schema-index.ts';
 import type { TopicCodec } from '../codec/topic-codec.ts';
 import type { EncodingSchema, OutgoingRecord } from './destination.ts';
@@ -45,7 +45,8 @@ type RegistryOpener = () => Promise<SchemaReader | null>;
 interface Tagged {
   readonly tag: SchemaTag | undefined;
   readonly schema: EncodingSchema | null | undefined;
-  readonly source: RecordSource | undefined;
+  /** The topics for which bytes may have been serialized, the likeliest first. */
+  readonly topics: readonly string[];
 }
 
 interface TopicSubject {
@@ -115,6 +116,8 @@ class PartCheck {
   #hasOneContext: boolean | undefined;
   /** Of accepted IDs only, so it is bounded by the number of the topic's schemas. */
   readonly #candidates = new Map<SchemaTag, readonly Candidate[]>();
+  /** The contexts of each source topic's subject. Looked up only for an ID that several contexts have. */
+  readonly #sourceContexts = new Map<string, readonly string[]>();
 
   constructor(topic: string, part: Part, options: CodecOptions) {
     this.#topic = topic;
@@ -128,7 +131,8 @@ class PartCheck {
     if (this.#hasOneContext && isNamedInDefault(record.schemas?.[this.#part])) return true;
     const data = this.#taggedOf(record, source);
     const known = data.tag === undefined ? undefined : this.#candidates.get(data.tag);
-    return subject !== undefined && known !== undefined && this.#judge(subject, data, known) === null;
+    if (subject === undefined || known === undefined) return false;
+    return this.#unknownSources(data, known).length === 0 && this.#judge(subject, data, known) === null;
   }
 
   async lookUp(
@@ -174,7 +178,7 @@ class PartCheck {
     return {
       tag: isPlain ? undefined : frameOf(record, part)?.tag,
       schema,
-      source: source ?? (exportedFrom === undefined ? undefined : { topic: exportedFrom, headers }),
+      topics: schema ? [] : sourceTopics(source?.topic ?? exportedFrom, source?.headers ?? headers),
     };
   }
 
@@ -189,19 +193,28 @@ class PartCheck {
     );
   }
 
+  #unknownSources({ topics }: Tagged, candidates: readonly Candidate[]): readonly string[] {
+    return candidates.length < 2 ? [] : topics.filter((topic) => !this.#sourceContexts.has(topic));
+  }
+
   /** Returns the candidates with which the data may have been written. */
   #possibleSchemas(
-    { schema, source }: Tagged,
+    { schema, topics }: Tagged,
     chosen: string | null,
     candidates: readonly Candidate[],
   ): readonly Candidate[] {
     const inChosen = candidates.filter(({ context }) => context === chosen);
     if (schema) return inChosen;
-    const topics = source === undefined ? [] : sourceTopics(source.topic, source.headers);
-    const likely = likelyCandidates(candidates, topics, this.#part, chosen);
+    // An ID that is not one of the source's is likely from the context of its other schemas.
+    const isForeign = registeredFor(candidates, topics, this.#part).length === 0;
+    const homes = isForeign ? topics.flatMap((topic) => this.#sourceContexts.get(topic) ?? []) : [];
+    const likely = [
+      ...likelyCandidates(candidates, topics, this.#part, chosen),
+      ...candidates.filter(({ context }) => homes.includes(context) && !homes.includes(chosen ?? '')),
+    ];
     const hasOption = (this.#options.schemaContext ?? this.#options[`${this.#part}Subject`]) !== undefined;
     // If an option contradicts the source's subjects, the user may have meant it for the destination.
-    return hasOption ? [...new Set([...inChosen, ...likely])] : likely;
+    return [...new Set(hasOption ? [...inChosen, ...likely] : likely)];
   }
 
   async #findProblem(subject: TopicSubject, data: Tagged): Promise<string | null> {
@@ -218,6 +231,8 @@ class PartCheck {
     // Not every registry lists its contexts.
     if (known !== null && !candidates.some(({ context }) => context === known))
       candidates.push(...(await fetchIn(known)));
+    for (const topic of this.#unknownSources(data, candidates))
+      this.#sourceContexts.set(topic, await contextsWith(subject.registry, `${topic}-${part}`, true));
     const problem = this.#judge(subject, data, candidates);
     if (problem === null) this.#candidates.set(tag, candidates);
     return problem;
@@ -230,29 +245,32 @@ class PartCheck {
     const { tag } = data;
     const isNamed = data.schema?.isNamed === true;
     const home = splitSubject(latest.subject);
-    // A registry answers a consumer from the first context in which the topic has the ID, or else from the
-    // default one.
-    const own =
-      candidates.find(
-        ({ context, id, subjects }) =>
-          (context === home.context && id === latest.id) || subjects.includes(home.name),
-      ) ?? candidates.find(({ subjects }) => subjects.some((name) => isSubjectOf(name, topic, part)));
-    const resolved =
+    // A registry answers a consumer from the first context in which its subject has the ID, or else from the
+    // default one. That subject is `TOPIC-PART` or ends with the record's name.
+    const isOfHome = ({ context, id, subjects }: Candidate): boolean =>
+      (context === home.context && id === latest.id) || subjects.includes(home.name);
+    const own = candidates.find(
+      (each) => isOfHome(each) || each.subjects.some((name) => isSubjectOf(name, topic, part)),
+    );
+    const first =
       own ?? (isNamed ? candidates.find(({ context }) => context === DEFAULT_CONTEXT) : undefined);
     // A GUID means the same in every context.
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
-    if (resolved === undefined)
+    if (first === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
     // Bytes that come from no topic were serialized for this one.
-    const chosen = this.#contextOf(subject, data) ?? (data.source === undefined ? home.context : null);
+    const chosen = this.#contextOf(subject, data) ?? (data.topics.length === 0 ? first.context : null);
     const possible = this.#possibleSchemas(data, chosen, candidates);
-    const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
-    if (other === undefined && possible.length > 0) return null;
-    return (
-      `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
-      `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
-      (chosen === null && possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
-    );
+    for (const resolved of [first, candidates.find(isOfHome) ?? first]) {
+      const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
+      if (other === undefined && possible.length > 0) continue;
+      return (
+        `The ${part} ${possible.length > 1 ? 'may have' : 'has'} schema ${tag} of context "${other?.context ?? chosen}", ` +
+        `but consumers of ${topic} would decode it with a different schema ${tag} of context "${resolved.context}"` +
+        (chosen === null && possible.length > 1 ? `; choose the ${part}'s schema context if you know it` : '')
+      );
+    }
+    return null;
   }
 }
 
@@ -275,9 +293,8 @@ async function findSubject(registry: SchemaReader, topic: string, part: Part): P
     if (!isDenial(error)) throw error;
     denial = error;
   }
-  const listed = await unlessUnsupported(registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name }));
-  const subject = listed?.find((each) => splitSubject(each).name === name);
-  if (subject !== undefined) return { registry, latest: await registry.version(subject) };
+  const [context] = await contextsWith(registry, name, false);
+  if (context !== undefined) return { registry, latest: await registry.version(qualify(name, context)) };
   // A denial does not tell whether the subject exists, and producers of plain keys have no ACL for it.
   if (denial !== null && part === 'value') throw denial;
   return null;
