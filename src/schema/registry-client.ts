@@ -1,14 +1,11 @@
 /** A client for the schema registry's REST API. */
 import type { SchemaReference, SchemaType } from './format.ts';
 import {
-  CONTEXT_WILDCARD,
-  contextOf,
   DEFAULT_CONTEXT,
   hasSurroundingWhitespace,
   joinSubject,
   qualify,
   scopeIncludes,
-  splitSubject,
 } from './subjects.ts';
 
 /**
@@ -24,7 +21,7 @@ export type RegistryTransport = (
 ) => Promise<{ readonly status: number; readonly body: string }>;
 
 /** Names the default context, but only to a registry that supports contexts. */
-const EXPLICIT_DEFAULT = ':.:';
+export const EXPLICIT_DEFAULT = ':.:';
 
 /** An error response of the registry. */
 export class RegistryError extends Error {
@@ -352,55 +349,6 @@ export class RegistryClient {
       throw new RegistryError(502, 502, `The schema registry's response to GET ${base} has no ${field}`);
     return { value, isInherited: subject !== null && own === undefined };
   }
-}
-
-/** Returns the context that the URL selects, if any. It decides where no other evidence does. */
-export function preferredContext({ urlContext }: SchemaReader): string | null {
-  return urlContext === DEFAULT_CONTEXT ? null : urlContext;
-}
-
-/** Spells a subject of the default context so that the URL's context does not apply to it. */
-export function absoluteSubject({ urlContext }: SchemaReader, subject: string): string {
-  return urlContext === DEFAULT_CONTEXT || subject.startsWith(':.') ? subject : EXPLICIT_DEFAULT + subject;
-}
-
-/** Returns a reader whose default context is the registry's own, even if the URL selects another. */
-export function absoluteReader(registry: RegistryClient): SchemaReader {
-  const { urlContext } = registry;
-  if (urlContext === DEFAULT_CONTEXT) return registry;
-  const spell = (context = DEFAULT_CONTEXT): string =>
-    context === DEFAULT_CONTEXT ? EXPLICIT_DEFAULT : context;
-  return {
-    urlContext,
-    contexts: async () => [...new Set([...(await registry.contexts()), urlContext])],
-    subjects: (options) => registry.subjects(options),
-    idsOfGuid: (guid) => registry.idsOfGuid(guid),
-    async version(subject, ...rest) {
-      const { context, name } = splitSubject(subject);
-      try {
-        return await registry.version(absoluteSubject(registry, subject), ...rest);
-      } catch (error) {
-        // The gateway authorizes the name as it is sent, and a topic's ACL covers the unqualified one.
-        if (!(context === urlContext && isDenial(error))) throw error;
-        return await registry.version(name, ...rest);
-      }
-    },
-    schemaInContext: (id, context) => registry.schemaInContext(id, spell(context)),
-    versionsOfId: (id, options) =>
-      registry.versionsOfId(id, { ...options, context: spell(options?.context) }),
-  };
-}
-
-/** Returns the contexts in which the user may read a subject. */
-export async function contextsWith(
-  registry: SchemaReader,
-  name: string,
-  deleted: boolean,
-): Promise<string[]> {
-  const listed = await unlessUnsupported(
-    registry.subjects({ subjectPrefix: CONTEXT_WILDCARD + name, deleted }),
-  );
-  return (listed ?? []).filter((subject) => splitSubject(subject).name === name).map(contextOf);
 }
 
 export function isDenial(error: unknown): error is RegistryError {

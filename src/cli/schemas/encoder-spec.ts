@@ -1,9 +1,5 @@
-import {
-  absoluteSubject,
-  type RegistryClient,
-  unlessNotFound,
-  unlessUnsupported,
-} from '../../schema/registry-client.ts';
+import { type RegistryClient, unlessNotFound, unlessUnsupported } from '../../schema/registry-client.ts';
+import { absoluteSubject } from '../../schema/registry-contexts.ts';
 import { CONTEXT_WILDCARD, contextName, contextOf, qualify, splitSubject } from '../../schema/subjects.ts';
 import { isSubjectOf } from '../../topic-data/codec/schema-choice.ts';
 import type { EncoderSpec } from '../../topic-data/codec/schema-encoder.ts';

@@ -1,6 +1,7 @@
 /** Describes how to produce a topic's keys or values, from the subjects that are named after the topic. */
 import { type ParsedSchema, SchemaError, type SchemaType } from '../../schema/format.ts';
-import { absoluteReader, absoluteSubject, type RegistryClient } from '../../schema/registry-client.ts';
+import type { RegistryClient } from '../../schema/registry-client.ts';
+import { absoluteReader, absoluteSubject } from '../../schema/registry-contexts.ts';
 import { CONTEXT_WILDCARD, contextOf, qualify, splitSubject } from '../../schema/subjects.ts';
 import type { CodecOptions, Part } from './formats.ts';
 import { chosenContext, isSubjectOf } from './schema-choice.ts';

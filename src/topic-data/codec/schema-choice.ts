@@ -54,7 +54,7 @@ export function isSubjectOf(subject: string, topic: string, part: Part): boolean
 
 /**
  * Returns the context that the user chose, directly or by naming a subject, or else null.
- * @param urlContext has the unqualified subjects unless the user chose a context
+ * @param urlContext applies to an unqualified subject if `context` is undefined
  */
 export function chosenContext(
   context: string | undefined,

@@ -1,6 +1,7 @@
 /** Decodes the keys and values that are tagged with a schema. */
 import { SchemaError } from '../../schema/format.ts';
-import { isDenial, preferredContext } from '../../schema/registry-client.ts';
+import { isDenial } from '../../schema/registry-client.ts';
+import { preferredContext } from '../../schema/registry-contexts.ts';
 import { DEFAULT_CONTEXT, splitSubject } from '../../schema/subjects.ts';
 import { SCHEMA_ENCODINGS } from './format-names.ts';
 import {
@@ -83,10 +84,10 @@ export class SchemaDecoder {
     const isOwn = ({ subjects }: Candidate): boolean =>
       part === 'value' || topics.some((topic) => subjects.includes(`${topic}-key`));
     if (registeredFor(candidates, topics, part).some(isOwn)) return outcome;
-    // A user who selects a context in the URL often may read no other.
+    // A user whose URL selects a context is often denied the others, which says nothing about the data.
     const preferred = this.#preferredContext;
     const relevant = candidates.filter(
-      ({ context, schema }) => context === (preferred ?? context) || !isDenial(schema),
+      ({ context, schema }) => preferred === null || context === preferred || !isDenial(schema),
     );
     const isPlausibleKey = (candidate: Candidate): boolean =>
       (candidate.subjects.length === 0 || candidate.subjects.some((name) => !name.endsWith('-value'))) &&

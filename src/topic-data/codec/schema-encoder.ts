@@ -1,6 +1,7 @@
 /** Encodes keys and values with a registered schema. `load` always queries the registry, never a cache. */
 import { invalidValue, type ParsedSchema, type ValueOptions } from '../../schema/format.ts';
-import { preferredContext, type SchemaReader, type VersionSelector } from '../../schema/registry-client.ts';
+import type { SchemaReader, VersionSelector } from '../../schema/registry-client.ts';
+import { preferredContext } from '../../schema/registry-contexts.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify } from '../../schema/subjects.ts';
 import type { Part, PlainFormat, RecordHeaders } from './formats.ts';
 import { type Frame, headerFrameOf, SCHEMA_HEADERS, type SchemaTag, withSchemaId } from './framing.ts';

@@ -2,12 +2,12 @@
 import type { Clock } from '../../io/clock.ts';
 import { SchemaError } from '../../schema/format.ts';
 import {
-  contextsWith,
   RegistryError,
   RegistryErrorCode,
   type SchemaReader,
   unlessUnsupported,
 } from '../../schema/registry-client.ts';
+import { contextsWith } from '../../schema/registry-contexts.ts';
 import { SizedCache } from './sized-cache.ts';
 import { splitSubject } from '../../schema/subjects.ts';
 import { type DecodeFailure, type Part, undecodable } from './formats.ts';

@@ -1,7 +1,8 @@
 /** Converts a topic's keys and values to the text that is displayed, filtered and exported, and back. */
 import type { Clock } from '../../io/clock.ts';
 import { invalidValue } from '../../schema/format.ts';
-import { absoluteReader, type RegistryClient, type SchemaReader } from '../../schema/registry-client.ts';
+import type { RegistryClient, SchemaReader } from '../../schema/registry-client.ts';
+import { absoluteReader } from '../../schema/registry-contexts.ts';
 import { SizedCache } from './sized-cache.ts';
 import {
   type CodecOptions,

@@ -1,14 +1,13 @@
 /** Finds the keys and values that do not use a schema of their topic, which its consumers would misread. */
 import { ClientError } from '../../client/client-error.ts';
 import {
-  contextsWith,
   isDenial,
-  preferredContext,
   type RegisteredSchema,
   RegistryError,
   type SchemaReader,
   unlessNotFound,
 } from '../../schema/registry-client.ts';
+import { contextsWith, preferredContext } from '../../schema/registry-contexts.ts';
 import { contextOf, DEFAULT_CONTEXT, qualify, splitSubject } from '../../schema/subjects.ts';
 import { mayResembleSchemaId } from '../codec/format-names.ts';
 import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';

@@ -1,6 +1,5 @@
 /** Views of subjects and schemas that combine several registry responses. */
 import {
-  absoluteReader,
   type RegistryClient,
   RegistryError,
   RegistryErrorCode,
@@ -8,6 +7,7 @@ import {
   unlessNotFound,
   type VersionSelector,
 } from '../../../schema/registry-client.ts';
+import { absoluteReader } from '../../../schema/registry-contexts.ts';
 import { CONTEXT_WILDCARD } from '../../../schema/subjects.ts';
 import { mapConcurrently } from './map-concurrently.ts';
 import {

@@ -64,7 +64,7 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
     value: encodingOf(fields, 'value', template),
   };
   const { topic: exportedFrom } = fields;
-  const untyped = FORMAT_FIELDS.filter(([, name]) => mayResembleSchemaId(fields[name]));
+  const plainParts = FORMAT_FIELDS.filter(([, name]) => mayResembleSchemaId(fields[name]));
   return {
     topic: template.topic,
     key: readPart(fields, 'key') ?? template.key,
@@ -73,7 +73,9 @@ export function toRecord(fields: Fields, template: RecordTemplate): FileRecord {
     ...(partition === null ? {} : { partition }),
     ...(timestampMs === null ? {} : { timestampMs }),
     ...(encodings.key === undefined && encodings.value === undefined ? {} : { encodings }),
-    ...(untyped.length === 0 ? {} : { schemas: Object.fromEntries(untyped.map(([part]) => [part, null])) }),
+    ...(plainParts.length === 0
+      ? {}
+      : { schemas: Object.fromEntries(plainParts.map(([part]) => [part, null])) }),
     ...(typeof exportedFrom === 'string' ? { exportedFrom } : {}),
   };
 }
