@@ -33,6 +33,9 @@ const broker = await Broker.start({
     'letters',
     'carts',
     'live2',
+    'orders',
+    'named',
+    'bills',
   ],
   schemaRegistry: true,
 });
@@ -320,4 +323,26 @@ test('a resend that removes the header with the schema ID is refused', async () 
   await broker.produce('tagged', [{ value: Buffer.of(2), headers }]);
   const line = 'replay record tagged -p 0 -o 0 --remove-header __value_schema_id --yes';
   assert.match((await odradek(line, '', 1, '')).stderr, /has a value schema, but/);
+});
+
+test("a subject that only starts with a topic's name selects no context", async () => {
+  const url = broker.schemaRegistryUrl.replace(/\/$/, '');
+  await importSchemas(500, {
+    'orders-common': 'price',
+    'named-Order': 'price',
+    ':.staging:Order': 'qty',
+    ':.staging:bills-common': 'qty',
+  });
+  await importSchemas(501, { 'orders-v1': 'total', 'bills-value': 'total' });
+  const valueOf = (id: number) => ({ value: withSchemaId(id, Buffer.of(14)) });
+  await broker.produce('orders', [valueOf(500), valueOf(501)]);
+  await broker.produce('named', [valueOf(500)]);
+  const read = (options: string, code: number, registryUrl = url): Promise<RunResult> =>
+    odradek(`consume ${options} --decode -n 1`, '', code, registryUrl);
+  assert.match((await read('orders --offset 0', 1)).stderr, /ambiguous/);
+  assert.equal((await read('orders --offset 0', 0, `${url}/contexts/.staging`)).stdout, '{"qty":7}\n');
+  assert.equal((await read('orders --offset 1', 0)).stdout, '{"total":7}\n');
+  assert.equal((await read('named --offset 0', 0)).stdout, '{"price":7}\n');
+  const { stderr } = await odradek('produce bills --schema-subject :.staging:Order', '{"qty":7}', 2, url);
+  assert.match(stderr, /has schema 500 of context ".staging", but .* "\."/);
 });

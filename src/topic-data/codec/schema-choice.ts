@@ -16,17 +16,36 @@ export function sourceTopics(topic: string | undefined, headers: RecordHeaders):
   return [...named, topic].filter((name) => name !== undefined);
 }
 
-/** Returns the candidates that are registered for the first of the topics that has any. */
+/**
+ * Returns the candidates that are registered for the first of the topics that has any. A subject that only
+ * starts with the topic's name, such as `orders-v1` or `orders-common`, may or may not be the topic's, so it
+ * rules out no candidate.
+ */
 export function registeredFor(
   candidates: readonly Candidate[],
   topics: readonly string[],
   part: Part,
-): Candidate[] {
+): readonly Candidate[] {
   for (const topic of topics) {
-    const own = candidates.filter(({ subjects }) => subjects.some((name) => isSubjectOf(name, topic, part)));
-    if (own.length > 0) return own;
+    if (!candidates.some(({ subjects }) => subjects.some((name) => isSubjectOf(name, topic, part)))) continue;
+    if (candidates.length === 1) return candidates;
+    const own = candidates.filter((candidate) => followsStrategy(candidate, topic, part));
+    return own.length > 0 ? own : candidates;
   }
   return [];
+}
+
+/** Whether the candidate has the subject `TOPIC-PART`, or `TOPIC-NAME` for one of its own records. */
+export function followsStrategy({ schema, subjects }: Candidate, topic: string, part: Part): boolean {
+  const suffixes = subjects
+    .filter((name) => isSubjectOf(name, topic, part))
+    .map((name) => name.slice(topic.length + 1));
+  if (suffixes.includes(part)) return true;
+  const parsed = suffixes.length === 0 || schema instanceof Error ? null : schema.parse();
+  // A schema that cannot be loaded might have that name.
+  if (parsed === null || parsed instanceof Error) return suffixes.length > 0;
+  const names = parsed.messages?.names() ?? [parsed.name];
+  return names.some((name) => suffixes.some((suffix) => name === suffix || name?.endsWith(`.${suffix}`)));
 }
 
 /**

@@ -14,6 +14,7 @@ import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
 import {
   chosenContext,
+  followsStrategy,
   isSubjectOf,
   likelyCandidates,
   registeredFor,
@@ -251,16 +252,19 @@ class PartCheck {
     const own = candidates.find(
       (each) => isOfHome(each) || each.subjects.some((name) => isSubjectOf(name, topic, part)),
     );
-    const first =
-      own ?? (isNamed ? candidates.find(({ context }) => context === DEFAULT_CONTEXT) : undefined);
+    const inDefault = candidates.find(({ context }) => context === DEFAULT_CONTEXT);
+    const first = own ?? (isNamed ? inDefault : undefined);
     // A GUID means the same in every context.
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
     if (first === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
+    if (candidates.length === 1 && (!data.schema || data.schema.context === first.context)) return null;
+    const byStrategy =
+      candidates.find(isOfHome) ?? candidates.find((each) => followsStrategy(each, topic, part));
     // Bytes that come from no topic were serialized for this one.
     const chosen = this.#contextOf(subject, data) ?? (data.topics.length === 0 ? first.context : null);
     const possible = this.#possibleSchemas(data, chosen, candidates);
-    for (const resolved of [first, candidates.find(isOfHome) ?? first]) {
+    for (const resolved of [first, byStrategy ?? inDefault ?? first]) {
       const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
       if (other === undefined && possible.length > 0) continue;
       return (
