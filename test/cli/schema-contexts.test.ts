@@ -36,6 +36,7 @@ const broker = await Broker.start({
     'orders',
     'named',
     'bills',
+    'shipped',
   ],
   schemaRegistry: true,
 });
@@ -331,6 +332,7 @@ test("a subject that only starts with a topic's name selects no context", async 
     'orders-common': 'price',
     'named-Order': 'price',
     ':.staging:Order': 'qty',
+    ':.staging:shipped-value': 'qty',
     ':.staging:bills-common': 'qty',
   });
   await importSchemas(501, { 'orders-v1': 'total', 'bills-value': 'total' });
@@ -340,7 +342,11 @@ test("a subject that only starts with a topic's name selects no context", async 
   const read = (options: string, code: number, registryUrl = url): Promise<RunResult> =>
     odradek(`consume ${options} --decode -n 1`, '', code, registryUrl);
   assert.match((await read('orders --offset 0', 1)).stderr, /ambiguous/);
-  assert.equal((await read('orders --offset 0', 0, `${url}/contexts/.staging`)).stdout, '{"qty":7}\n');
+  const staging = `${url}/contexts/.staging`;
+  assert.match((await read('orders --offset 0', 1, staging)).stderr, /ambiguous/);
+  assert.equal((await read('orders --offset 0 --schema-context staging', 0)).stdout, '{"qty":7}\n');
+  const copy = await odradek('replay copy orders --to shipped --yes', '', 1, staging);
+  assert.match(copy.stderr, /may have schema 500 of context "\."/);
   assert.equal((await read('orders --offset 1', 0)).stdout, '{"total":7}\n');
   assert.equal((await read('named --offset 0', 0)).stdout, '{"price":7}\n');
   const { stderr } = await odradek('produce bills --schema-subject :.staging:Order', '{"qty":7}', 2, url);

@@ -16,23 +16,33 @@ export function sourceTopics(topic: string | undefined, headers: RecordHeaders):
   return [...named, topic].filter((name) => name !== undefined);
 }
 
+/** Returns the first of the topics that has candidates with a subject named after it, and those. */
+export function namedAfter(
+  candidates: readonly Candidate[],
+  topics: readonly string[],
+  part: Part,
+): { readonly topic: string; readonly named: readonly Candidate[] } | null {
+  for (const topic of topics) {
+    const named = candidates.filter(({ subjects }) =>
+      subjects.some((name) => isSubjectOf(name, topic, part)),
+    );
+    if (named.length > 0) return { topic, named };
+  }
+  return null;
+}
+
 /**
- * Returns the candidates that are registered for the first of the topics that has any. A subject that only
- * starts with the topic's name, such as `orders-v1` or `orders-common`, may or may not be the topic's, so it
- * rules out no candidate.
+ * Returns the candidates that the topics' subjects select. A subject that only starts with the topic's name,
+ * such as `orders-v1` or `orders-common`, may not be the topic's, so it cannot decide between candidates.
  */
 export function registeredFor(
   candidates: readonly Candidate[],
   topics: readonly string[],
   part: Part,
 ): readonly Candidate[] {
-  for (const topic of topics) {
-    if (!candidates.some(({ subjects }) => subjects.some((name) => isSubjectOf(name, topic, part)))) continue;
-    if (candidates.length === 1) return candidates;
-    const own = candidates.filter((candidate) => followsStrategy(candidate, topic, part));
-    return own.length > 0 ? own : candidates;
-  }
-  return [];
+  const found = namedAfter(candidates, topics, part);
+  if (found === null) return [];
+  return found.named.filter((each) => candidates.length === 1 || followsStrategy(each, found.topic, part));
 }
 
 /** Whether the candidate has the subject `TOPIC-PART`, or `TOPIC-NAME` for one of its own records. */
@@ -61,7 +71,10 @@ export function likelyCandidates(
   const registered = registeredFor(candidates, topics, part);
   const possible = registered.length > 0 ? registered : candidates;
   const narrowed = possible.filter(({ context }) => context === preferred);
-  return narrowed.length > 0 ? narrowed : possible;
+  if (narrowed.length === 0) return possible;
+  if (registered.length > 0) return narrowed;
+  // A subject that cannot select its context still casts doubt on another.
+  return [...new Set([...narrowed, ...(namedAfter(candidates, topics, part)?.named ?? [])])];
 }
 
 /** Whether TopicNameStrategy or TopicRecordNameStrategy gives a topic this unqualified subject. */

@@ -14,7 +14,7 @@ import {
   undecodable,
 } from './formats.ts';
 import type { Frame } from './framing.ts';
-import { chosenContext, likelyCandidates, registeredFor, sourceTopics } from './schema-choice.ts';
+import { chosenContext, likelyCandidates, namedAfter, registeredFor, sourceTopics } from './schema-choice.ts';
 import {
   type Candidate,
   type IndexDependencies,
@@ -83,7 +83,7 @@ export class SchemaDecoder {
     // A TopicRecordNameStrategy subject does not say which part it is for, and is usually for values.
     const isOwn = ({ subjects }: Candidate): boolean =>
       part === 'value' || topics.some((topic) => subjects.includes(`${topic}-key`));
-    if (registeredFor(candidates, topics, part).some(isOwn)) return outcome;
+    if (namedAfter(candidates, topics, part)?.named.some(isOwn) === true) return outcome;
     // A user whose URL selects a context is often denied the others, which says nothing about the data.
     const preferred = this.#preferredContext;
     const relevant = candidates.filter(
@@ -124,8 +124,8 @@ export class SchemaDecoder {
       preferred !== null &&
       (own.length > 0 || topicContexts.length === 0 || topicContexts.includes(preferred))
     ) {
-      const [likely] = likelyCandidates(candidates, topics, part, preferred);
-      if (likely?.context === preferred) return this.#decodeWith(likely, part, frame);
+      const likely = likelyCandidates(candidates, topics, part, preferred);
+      if (likely[0]?.context === preferred) return this.#decodeWithAll(likely, part, frame, []);
     }
     if (own.length > 0)
       return this.#decodeWithAll(own, part, frame, topicContexts.length > 1 ? topicContexts : []);
