@@ -351,4 +351,10 @@ test("a subject that only starts with a topic's name selects no context", async 
   assert.equal((await read('named --offset 0', 0)).stdout, '{"price":7}\n');
   const { stderr } = await odradek('produce bills --schema-subject :.staging:Order', '{"qty":7}', 2, url);
   assert.match(stderr, /has schema 500 of context ".staging", but .* "\."/);
+
+  await importSchemas(502, { ':.staging:bills-v1': 'net' });
+  const unknown = await odradek('produce bills --schema-subject :.staging:bills-v1', '{"net":7}', 2, url);
+  assert.match(unknown.stderr, /not a version of bills-value/);
+  await importSchemas(501, { ':.staging:orders-value': 'qty' });
+  assert.match((await read('orders --offset 1', 1)).stderr, /ambiguous/);
 });

@@ -33,7 +33,7 @@ export function namedAfter(
 
 /**
  * Returns the candidates that the topics' subjects select. A subject that only starts with the topic's name,
- * such as `orders-v1` or `orders-common`, may not be the topic's, so it cannot decide between candidates.
+ * such as `orders-v1` or `orders-common`, may not be the topic's, so it cannot select one alone.
  */
 export function registeredFor(
   candidates: readonly Candidate[],
@@ -42,7 +42,8 @@ export function registeredFor(
 ): readonly Candidate[] {
   const found = namedAfter(candidates, topics, part);
   if (found === null) return [];
-  return found.named.filter((each) => candidates.length === 1 || followsStrategy(each, found.topic, part));
+  const { topic, named } = found;
+  return candidates.length === 1 || named.some((each) => followsStrategy(each, topic, part)) ? named : [];
 }
 
 /** Whether the candidate has the subject `TOPIC-PART`, or `TOPIC-NAME` for one of its own records. */

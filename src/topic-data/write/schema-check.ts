@@ -256,15 +256,15 @@ class PartCheck {
     const first = own ?? (isNamed ? inDefault : undefined);
     // A GUID means the same in every context.
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
-    if (first === undefined)
+    const byStrategy =
+      candidates.find(isOfHome) ?? candidates.find((each) => followsStrategy(each, topic, part)) ?? inDefault;
+    if (first === undefined || byStrategy === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
     if (candidates.length === 1 && (!data.schema || data.schema.context === first.context)) return null;
-    const byStrategy =
-      candidates.find(isOfHome) ?? candidates.find((each) => followsStrategy(each, topic, part));
     // Bytes that come from no topic were serialized for this one.
     const chosen = this.#contextOf(subject, data) ?? (data.topics.length === 0 ? first.context : null);
     const possible = this.#possibleSchemas(data, chosen, candidates);
-    for (const resolved of [first, byStrategy ?? inDefault ?? first]) {
+    for (const resolved of [first, byStrategy]) {
       const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
       if (other === undefined && possible.length > 0) continue;
       return (
