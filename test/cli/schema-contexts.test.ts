@@ -334,6 +334,7 @@ test("a subject that only starts with a topic's name selects no context", async 
     ':.staging:Order': 'qty',
     ':.staging:shipped-value': 'qty',
     ':.staging:bills-common': 'qty',
+    ':.staging:bills-Order': 'qty',
   });
   await importSchemas(501, { 'orders-v1': 'total', 'bills-value': 'total' });
   const valueOf = (id: number) => ({ value: withSchemaId(id, Buffer.of(14)) });

@@ -47,7 +47,7 @@ export function registeredFor(
 }
 
 /** Whether the candidate has the subject `TOPIC-PART`, or `TOPIC-NAME` for one of its own records. */
-export function followsStrategy({ schema, subjects }: Candidate, topic: string, part: Part): boolean {
+function followsStrategy({ schema, subjects }: Candidate, topic: string, part: Part): boolean {
   const suffixes = subjects
     .filter((name) => isSubjectOf(name, topic, part))
     .map((name) => name.slice(topic.length + 1));

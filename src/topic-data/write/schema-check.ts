@@ -14,7 +14,6 @@ import type { CodecOptions, Part, RecordHeaders } from '../codec/formats.ts';
 import { frameOf, type SchemaTag } from '../codec/framing.ts';
 import {
   chosenContext,
-  followsStrategy,
   isSubjectOf,
   likelyCandidates,
   registeredFor,
@@ -256,15 +255,18 @@ class PartCheck {
     const first = own ?? (isNamed ? inDefault : undefined);
     // A GUID means the same in every context.
     if (typeof tag === 'string' && (own !== undefined || isNamed)) return null;
-    const byStrategy =
-      candidates.find(isOfHome) ?? candidates.find((each) => followsStrategy(each, topic, part)) ?? inDefault;
-    if (first === undefined || byStrategy === undefined)
+    // Consumers that share the URL find an ID of its context under any subject.
+    const byTopicName =
+      candidates.find(isOfHome) ??
+      inDefault ??
+      candidates.find(({ context }) => context === subject.registry.urlContext);
+    if (first === undefined || byTopicName === undefined)
       return `The ${part} has schema ${tag}, which is not a version of ${latest.subject}, so consumers may fail on it`;
     if (candidates.length === 1 && (!data.schema || data.schema.context === first.context)) return null;
     // Bytes that come from no topic were serialized for this one.
     const chosen = this.#contextOf(subject, data) ?? (data.topics.length === 0 ? first.context : null);
     const possible = this.#possibleSchemas(data, chosen, candidates);
-    for (const resolved of [first, byStrategy]) {
+    for (const resolved of [first, byTopicName]) {
       const other = possible.find((candidate) => !isSameSchema(candidate, resolved));
       if (other === undefined && possible.length > 0) continue;
       return (
